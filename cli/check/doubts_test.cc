@@ -193,6 +193,7 @@ TEST(DoubtsTest, RecordsThatAlternateAreNoCallsAndReturns) {
 
 TEST(DoubtsTest, ServersThatSeeOnlyTheirOwnWritesAreNoKeys) {
   std::vector<std::string> records;
+  records.reserve(40);
   for (int i = 0; i < 40; ++i) {
     records.push_back(
         absl::StrCat("'node':", i % 2, ",'op':'", i % 4 < 2 ? "put" : "get", "','value':", 1 + i - (i & 2)));

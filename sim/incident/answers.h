@@ -21,10 +21,10 @@ namespace lockstep::sim {
 
 struct AnswersReport {
   linearizability::RevisionTotals totals;
-  uint64_t cluster = 0;           // Identifies the cluster whose responses are being checked.
-  size_t clusters = 0;            // Counts the clusters. There are several after --force-new-cluster.
-  std::vector<NodeId> members;    // Lists the members that responded.
-  std::vector<NodeId> servers;    // Maps AnswerName::server, which is one process, to the id of its member.
+  uint64_t cluster = 0;         // Identifies the cluster whose responses are being checked.
+  size_t clusters = 0;          // Counts the clusters. There are several after --force-new-cluster.
+  std::vector<NodeId> members;  // Lists the members that responded.
+  std::vector<NodeId> servers;  // Maps AnswerName::server, which is one process, to the id of its member.
   MemberNames names;
   std::vector<std::string> clocks;  // Describes the faults of clocks, and where the order of responses is unknown.
   // Responses of two members that were up to this far apart could not be ordered. Wholly unknown orders do not count.

@@ -28,8 +28,8 @@ struct ClockFinding {
   NodeId peer = kNoNode;
   int64_t from_micros = 0;
   int64_t until_micros = 0;
-  int64_t micros = 0;   // This is negative for a clock that was behind, or jumped back.
-  bool varies = false;  // The skew changed during the period, and `micros` is the greatest.
+  int64_t micros = 0;     // This is negative for a clock that was behind, or jumped back.
+  bool varies = false;    // The skew changed during the period, and `micros` is the greatest.
   bool is_least = false;  // The jump was greater than `micros` by a downtime of unknown length.
 };
 

@@ -34,8 +34,9 @@ class CommonTime::Builder {
       const Stint& stint = survey.stints[at];
       const int64_t offset = stint.walls.empty() ? 0 : stint.walls[0].wall_micros - stint.walls[0].own_micros;
       time.knots_.push_back({{stint.first_micros, offset}});
-      const auto inbox = std::ranges::equal_range(survey.messages, at, {}, &Passage::to);
-      progress_[at] = {.group = at, .inbox = {inbox.begin(), inbox.end()}, .received_micros = stint.first_micros};
+      const auto first = std::ranges::lower_bound(survey.messages, at, {}, &Passage::to);
+      const auto end = std::ranges::upper_bound(survey.messages, at, {}, &Passage::to);
+      progress_[at] = {.group = at, .inbox = {first, end}, .received_micros = stint.first_micros};
     }
     for (const Passage& message : survey.messages) links_[{message.from, message.to}].push_back(&message);
   }

@@ -48,9 +48,9 @@ struct Pause {
   OutageCause cause = OutageCause::kUnknown;
   // If this is false, the election is not recorded, and campaign_micros and elected_micros equal heard_micros.
   bool has_election = false;
-  bool is_upper_bound = false;  // Recordings are missing, so the cluster may have served for a part of this time.
+  bool is_upper_bound = false;     // Recordings are missing, so the cluster may have served for a part of this time.
   bool is_length_unknown = false;  // It includes a downtime that no clock has measured.
-  std::vector<NodeId> absent;   // Lists the voters that were down or paused for most of the outage.
+  std::vector<NodeId> absent;      // Lists the voters that were down or paused for most of the outage.
   int64_t micros() const { return commit_micros - heard_micros; }
 };
 
@@ -106,7 +106,7 @@ class Leadership {
   int64_t contact_micros_ = 0;
   OutageCause cause_ = OutageCause::kUnknown;
   int64_t cause_micros_ = 0;
-  bool has_gap_ = false;  // This is true if a recording has skipped steps since `contact_micros_`.
+  bool has_gap_ = false;           // This is true if a recording has skipped steps since `contact_micros_`.
   bool has_unknown_time_ = false;  // This is true if a downtime of unknown length has ended since then.
 
   std::vector<Reign> reigns_;

@@ -21,7 +21,7 @@ struct LongFault {
   ServerSet peers = 0;  // A lost link leads to these servers.
   int64_t from = 0;
   int64_t until = 0;
-  int64_t cycle = 0;  // A throttled server runs for one in this many fault intervals.
+  int64_t cycle = 0;         // A throttled server runs for one in this many fault intervals.
   bool is_blackout = false;  // All servers are down, and not only `server`.
 };
 

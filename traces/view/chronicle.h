@@ -123,7 +123,7 @@ class Chronicle {
   std::set<size_t> named_;                                     // An entry note has named these contents.
   std::map<uint32_t, std::map<uint64_t, std::string>> notes_;  // This has the commands of each node's requests.
   std::map<std::pair<uint32_t, uint64_t>, int> calls_;         // This maps a client and a sequence number to an event.
-  std::map<uint32_t, int> open_writes_;  // This maps a client to the event of its call.
+  std::map<uint32_t, int> open_writes_;                        // This maps a client to the event of its call.
 };
 
 }  // namespace lockstep::traces::view
