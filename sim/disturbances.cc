@@ -121,10 +121,10 @@ void Disturbances::CheckForecasts() {
     for (const Member& member : stack_.members()) {
       if (member.group != id || member.state == nullptr) continue;
       has_yielded |= before.forecast.has_deaf_rival && member.state->deferred_term > before.term;
-      if (member.state->current_term > before.term)
-        elections =
-            std::max(elections, member.state->current_term - before.term +
-                                    (member.state->role == Role::kCandidate && now.term <= before.term ? 1 : 0));
+      if (member.state->current_term <= before.term) continue;
+      // A split vote needs another election, whether its candidates wait for an answer or know that they have lost.
+      const bool is_split = member.state->voted_for == member.state->id && now.term <= before.term;
+      elections = std::max(elections, member.state->current_term - before.term + (is_split ? 1 : 0));
     }
     if (has_yielded) ++elections;
     const int64_t repeated = static_cast<int64_t>(std::min(elections, kElectionsPerFailoverMax) - 1);
