@@ -49,11 +49,16 @@ def read_events(trace: str) -> list[Event]:
 
 
 def tell(events: list[Event]) -> list[tuple[float, str]]:
-    """Returns the times and sentences of a run that ends when one master overwrites another's entry."""
+    """Returns the times and sentences of a run that ends when one master overwrites another's entry.
+
+    Returns an empty list if the entry is that master's own, from an earlier time as the primary.
+    """
     entries = [(event, match[1], match[2]) for event in events
                if event.lane == "journal" and (match := re.fullmatch(r"(\d+): create /(.*)/\d+", event.text))]
     overwrite, position, old = entries[-1]
     lost, _, new = [entry for entry in entries[:-1] if entry[1] == position][-1]
+    if old == new:
+        return []
 
     def last(lane: str, pattern: str, before: float) -> Event:
         return [event for event in events
@@ -93,12 +98,20 @@ def main() -> None:
     except OSError as error:
         parser.error(f"cannot use --output={output}: {error.strerror}")
     print(f"Simulating three masters under faults, for up to {SEEDS:,} seeds...", file=sys.stderr)
-    campaign = json.loads(simulate(1, "fuzz", "--start-seed=1", f"--seeds={SEEDS}", "--json", f"--output={output}"))
-    failure = campaign["failures"][0]["smallest"]
-    print(f"Seed {failure['seed']} violates {campaign['failures'][0]['property']}. Shrinking it...", file=sys.stderr)
     small = output.absolute() / "two-primaries"
-    simulate(0, "shrink", failure["trace"], f"--seconds={SHRINK_SECONDS}", f"--output={small}")
-    story = tell(read_events(f"{small}.trace"))
+    start = 1
+    while True:
+        campaign = json.loads(simulate(1, "fuzz", f"--start-seed={start}", f"--seeds={SEEDS + 1 - start}", "--json",
+                                       f"--output={output}"))
+        failure = campaign["failures"][0]["smallest"]
+        print(f"Seed {failure['seed']} violates {campaign['failures'][0]['property']}. Shrinking it...",
+              file=sys.stderr)
+        simulate(0, "shrink", failure["trace"], f"--seconds={SHRINK_SECONDS}", f"--output={small}")
+        if story := tell(read_events(f"{small}.trace")):
+            break
+        print("In that run, a master overwrites its own entry. Looking for one with two...", file=sys.stderr)
+        os.remove(failure["trace"])
+        start = int(failure["seed"]) + 1
     pathlib.Path(f"{small}.story").write_text("".join(f"{seconds:.6f} {text}\n" for seconds, text in story))
     simulate(0, "view", f"{small}.trace", f"--story={small}.story", f"--output={small}.html")
     simulate(0, "fuzz", f"--start-seed={failure['seed']}", "--seeds=1", f"--output={output}", is_fenced=True)
