@@ -21,20 +21,22 @@ class EntryTimer {
     if (std::exchange(last_index_, last) < last) arrivals_.push_back({last, now_micros});
     while (!arrivals_.empty() && arrivals_.back().index > last) arrivals_.pop_back();
     for (; !arrivals_.empty() && arrivals_.front().index <= state.applied_index; arrivals_.pop_front())
-      entries_.Count(now_micros - arrivals_.front().micros);
+      entries_.Count(arrivals_.front().micros, now_micros);
     const bool writes = state.storage.pending_vote_write != 0 || !state.storage.pending_log_writes.empty();
-    // An entry takes the leader's write and a follower's.
-    if (const auto micros = EndPeriod(now_micros, writes, writing_since_)) writes_.Count(2 * *micros);
+    if (const auto micros = EndPeriod(now_micros, writes, writing_since_))
+      writes_.Count(now_micros - *micros, now_micros);
     // A slow write also counts if later ones are still pending.
     const bool has_progressed =
         std::exchange(durable_index_, state.storage.durable_index) < state.storage.durable_index;
-    if (const auto micros = EndPeriod(now_micros, writes && !has_progressed, waiting_since_)) waits_.Count(2 * *micros);
+    if (const auto micros = EndPeriod(now_micros, writes && !has_progressed, waiting_since_))
+      waits_.Count(now_micros - *micros, now_micros);
     if (const auto micros = EndPeriod(now_micros, state.leader == kNoNode, leaderless_since_))
       leaderless_micros_ = std::max(leaderless_micros_, *micros);
   }
 
   // Returns the longest time that a recent entry has taken from its arrival in the log until it was applied.
-  int64_t entry_micros() const { return std::max({entries_.micros(), writes_.micros(), waits_.micros()}); }
+  // An entry takes at least the leader's write and a follower's.
+  int64_t entry_micros() const { return std::max({entries_.micros(), 2 * writes_.micros(), 2 * waits_.micros()}); }
   // Returns the longest time after which the node has found a leader.
   int64_t leaderless_micros() const { return leaderless_micros_; }
 
@@ -46,15 +48,21 @@ class EntryTimer {
     int64_t micros;
   };
 
-  // Slowest keeps the largest of the recent samples.
+  // Slowest keeps the largest sample of two periods. A period lasts at least until a sample that has begun in it ends,
+  // so the entries that are applied in one burst cannot displace each other.
   struct Slowest {
-    void Count(int64_t sample_micros) {
-      if (++samples % kSamplesPerPeriod == 0) earlier_micros = std::exchange(latest_micros, 0);
-      latest_micros = std::max(latest_micros, sample_micros);
+    void Count(int64_t since_micros, int64_t now_micros) {
+      if (++samples >= kSamplesPerPeriod && since_micros >= begin_micros) {
+        earlier_micros = std::exchange(latest_micros, 0);
+        samples = 0;
+        begin_micros = now_micros;
+      }
+      latest_micros = std::max(latest_micros, now_micros - since_micros);
     }
     int64_t micros() const { return std::max(latest_micros, earlier_micros); }
 
     uint64_t samples = 0;
+    int64_t begin_micros = 0;
     int64_t latest_micros = 0;
     int64_t earlier_micros = 0;
   };
