@@ -29,9 +29,20 @@ void DrawDisturbances(Choices& choices, Scenario& scenario) {
   }
 }
 
+// Returns true if the outcome of one of the run's disturbances depends on how long members tolerate silence.
+bool HasSilence(const Scenario& scenario) {
+  constexpr Fault kSilences[] = {Fault::kPause, Fault::kSuspend, Fault::kIsolateLeader, Fault::kPartition,
+                                 Fault::kDelay};
+  return std::ranges::any_of(kSilences, [&scenario](Fault kind) {
+    return std::ranges::count(scenario.disturbances, static_cast<uint32_t>(kind) + 1) != 0;
+  });
+}
+
 void DrawCalmTiming(Choices& choices, Scenario& scenario) {
   // The manual states its times for the server's default timeout, but a run with a shorter one costs less.
-  if (scenario.member_stack) scenario.election_timeout_micros = choices.Below(4) == 0 ? 1'000'000 : 250'000;
+  if (scenario.member_stack) {
+    scenario.election_timeout_micros = choices.Below(4) == 0 || HasSilence(scenario) ? 1'000'000 : 250'000;
+  }
   if (scenario.services) scenario.election_timeout_micros = 250'000;
   const int64_t timeout = scenario.election_timeout_micros;
   scenario.heartbeat_micros = timeout / 5;
