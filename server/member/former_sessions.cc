@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <utility>
 #include <variant>
 
 #include "kvsm/command.h"
@@ -13,7 +14,6 @@
 #include "kvsm/znodes/batch.h"
 #include "kvsm/znodes/recovered_sessions.h"
 #include "kvsm/znodes/row_format.h"
-#include "kvsm/znodes/state.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -155,13 +155,22 @@ absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& da
   return finder.Commands();
 }
 
-std::vector<std::string> SessionEndingBatches(const kvsm::Machine& machine) {
-  const znodes::State& state = *machine.znodes();
+std::vector<std::string> SessionEnder::NextBatches(const znodes::State& state) {
   std::vector<std::string> batches;
-  if (!state.FindSession(znodes::kStandIn.id).has_value()) AddStandIn(batches);
-  state.VisitSessions([&batches](const znodes::SessionRow& session) {
-    if (!znodes::IsFormer(session)) AddRecord(znodes::Expire{session.id, session.epoch}, batches);
-  });
+  if (!sessions_.has_value()) {
+    std::vector<znodes::SessionId> sessions;
+    state.VisitSessions([&sessions](const znodes::SessionRow& session) {
+      if (!znodes::IsFormer(session)) sessions.push_back(session.id);
+    });
+    if (!has_stand_in_ && (!sessions.empty() || !state.FindSession(znodes::kStandIn.id).has_value())) {
+      AddStandIn(batches);
+      return batches;
+    }
+    sessions_ = std::move(sessions);
+  }
+  for (const znodes::SessionId id : *sessions_) {
+    if (const auto session = state.FindSession(id)) AddRecord(znodes::Expire{id, session->epoch}, batches);
+  }
   return batches;
 }
 

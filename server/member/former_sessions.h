@@ -7,11 +7,12 @@
 #ifndef LOCKSTEP_SERVER_MEMBER_FORMER_SESSIONS_H_
 #define LOCKSTEP_SERVER_MEMBER_FORMER_SESSIONS_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "kvsm/machine.h"
+#include "kvsm/znodes/state.h"
 #include "runtime/group/data_directory.h"
 
 namespace lockstep::runtime {
@@ -20,9 +21,21 @@ namespace lockstep::runtime {
 // the snapshot and the log have no znodes. Errors: those of reading the snapshot and the log.
 absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& data);
 
-// Returns the batches that do the same for a running member's `machine`, or none if a recovery has just done it.
-// Requires: it has znodes, and no transaction is partly applied.
-std::vector<std::string> SessionEndingBatches(const kvsm::Machine& machine);
+// SessionEnder does the same for a running member, whose observers may be serving clients meanwhile. It first opens the
+// stand-in, at which every server stops serving the sessions that exist (server/zookeeper/recovery_gate.h). It then
+// ends those sessions, and spares the later ones.
+class SessionEnder {
+ public:
+  // Returns the batches to submit next, or none if the work is done or a recovery has just done it.
+  // Requires: the last batches have been answered, and no transaction of `state` is partly applied.
+  std::vector<std::string> NextBatches(const znodes::State& state);
+  // Reports that one of those batches has been applied.
+  void OnApplied() { has_stand_in_ = true; }
+
+ private:
+  bool has_stand_in_ = false;
+  std::optional<std::vector<znodes::SessionId>> sessions_;
+};
 
 }  // namespace lockstep::runtime
 

@@ -11,7 +11,6 @@
 #include "kvsm/command.h"
 #include "kvsm/command.pb.h"
 #include "server/etcd/service/member_id.h"
-#include "server/member/former_sessions.h"
 #include "server/zookeeper/admin_commands.h"
 
 namespace lockstep::runtime {
@@ -105,7 +104,7 @@ void ZooKeeperPort::EndSessions() {
     return;
   }
   if (!has_caught_up || state()->is_in_transaction()) return retry();
-  std::vector<std::string> batches = SessionEndingBatches(*member_.machine.state());
+  std::vector<std::string> batches = ender_.NextBatches(*state());
   must_end_sessions_ = !batches.empty();
   if (!must_end_sessions_) return;
   if (!WhyUnableToWrite().empty()) return retry();
@@ -113,7 +112,8 @@ void ZooKeeperPort::EndSessions() {
                       {{"why", "--force-new-cluster is set, so these files may be an older copy: remove the flag"}});
   const auto left = std::make_shared<size_t>(batches.size());
   for (std::string& batch : batches) {
-    Submit(std::move(batch), [left, retry](bool /*is_applied*/) {
+    Submit(std::move(batch), [this, left, retry](bool is_applied) {
+      if (is_applied) ender_.OnApplied();
       if (--*left == 0) retry();
     });
   }

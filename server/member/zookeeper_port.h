@@ -17,6 +17,7 @@
 #include "server/common/apply_stall.h"
 #include "server/member/client_servers.h"
 #include "server/member/environment.h"
+#include "server/member/former_sessions.h"
 #include "server/member/publication.h"
 #include "server/member/settings.h"
 #include "server/store/kv_machine.h"
@@ -100,6 +101,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
   bool has_started_ = false;
   // An only voter would serve at once after ignoring a repeated --force-new-cluster, although it may be an older copy.
   bool must_end_sessions_;
+  SessionEnder ender_;
   Timer ending_timer_;
   Lifetime lifetime_;
   std::unique_ptr<zookeeper::Server> server_;

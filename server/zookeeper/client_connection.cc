@@ -33,6 +33,7 @@ constexpr size_t kThrottledQueueBytes = 8 << 10;
 // later than this fraction of the timeout after the end of the lease, so the session outlasts that trust.
 constexpr int64_t kGracesPerTimeout = 4;
 
+constexpr const char* kBarred = "the client's session is refused until it has ended, because writes may have been lost";
 constexpr const char* kRolledBack =
     "the client's session has seen writes that this cluster has lost, and is refused until it expires; start older "
     "copies of the members' files with --force-new-cluster";
@@ -121,7 +122,7 @@ void ClientConnection::OnConnectRequest(std::string_view frame) {
   session_.is_read_only = request->accepts_read_only && context_.owner.IsReadOnly();
   const std::string why = context_.owner.WhyUnavailable();
   if (!why.empty() && !is_read_only()) return Close(absl::UnavailableError(why));
-  if (context_.gate.IsBarred(request->session)) return Close(absl::FailedPreconditionError(kRolledBack));
+  if (context_.gate.IsBarred(request->session)) return Close(absl::FailedPreconditionError(kBarred));
 
   const Options& options = context_.options;
   session_.timeout_millis =

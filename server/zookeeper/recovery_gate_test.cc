@@ -54,6 +54,20 @@ TEST(RecoveryGateTest, NoClientIsAdmittedWhileAFormerSessionHasNodes) {
   EXPECT_NE(test.Open()->session.session, 0);
 }
 
+TEST(RecoveryGateTest, NoSessionIsServedOnceARepeatedForcedStartHasOpenedTheStandIn) {
+  TestServer test;
+  const auto waiter = test.Open();
+  ApplyOfRecovery(test,
+                  znodes::Open{.is_new = true, .session = kStandIn.id, .timeout_millis = kStandIn.timeout_millis});
+  test.Run();
+  EXPECT_EQ(waiter->handler, nullptr);
+  const auto again = test.Connect();
+  again->Send(ConnectFrame(waiter->session));
+  test.Run();
+  EXPECT_EQ(again->received, "");
+  EXPECT_NE(test.Open()->session.session, 0);
+}
+
 TEST(RecoveryGateTest, OnlyEphemeralNodesWaitForTheLongestTimeoutOfTheServer) {
   for (const int32_t timeout_millis : {10'000, 90'000}) {
     TestServer test({.session_timeout_millis_max = timeout_millis});

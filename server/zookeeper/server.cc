@@ -364,7 +364,14 @@ void Server::Parts::OnLeaseExtended() {
 }
 
 void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int64_t epoch) {
-  if (owner == znodes::kRecoveryOwner) FindFormerSessions();
+  if (owner == znodes::kRecoveryOwner) {
+    // The sessions end one by one, and a waiter must not see the holder's node go before its own session has ended.
+    CloseSessionConnections(absl::UnavailableError("a start with --force-new-cluster is ending all sessions"));
+    replica_.state()->VisitSessions([this](const znodes::SessionRow& session) {
+      if (!znodes::IsFormer(session)) context_.gate.Bar(session.id);
+    });
+    FindFormerSessions();
+  }
   const bool is_own = owner == context_.batcher.owner();
   if (const OwnedSessions::Session* const previous = epoch == 0 ? nullptr : sessions_.Find(open.session)) {
     if (ClientConnection* const replaced = Find(previous->connection)) replaced->Close(absl::OkStatus());
