@@ -44,10 +44,12 @@ void CacheMisses::Request(const Work& work, Load load) {
   work.misses()->loads_.push_back(std::move(load));
 }
 
-// One load may be in vain although the cache works, because the engine replaces its files in the background.
+// One load may be in vain although the cache works, because what it has read ahead can displace its first blocks.
 bool CacheMisses::IsFutile(const std::string& place) {
   const size_t hash = std::hash<std::string>()(place);
-  if (std::ranges::count(places_, hash) == 2) return true;
+  const auto loads = std::ranges::count(places_, hash);
+  if (loads == 2) return true;
+  may_read_ahead_ = loads == 0;
   if (places_.size() == kMissedPlacesMax) places_.erase(places_.begin());
   places_.push_back(hash);
   return false;
@@ -55,7 +57,7 @@ bool CacheMisses::IsFutile(const std::string& place) {
 
 std::function<void()> CacheMisses::TakeLoad() {
   if (loads_.empty()) return nullptr;
-  units_ = std::clamp(2 * units_, kFirstLoadUnits, Work::kSliceDefault);
+  units_ = std::exchange(may_read_ahead_, true) ? std::clamp(2 * units_, kFirstLoadUnits, Work::kSliceDefault) : 1;
   return [loads = std::exchange(loads_, {}), units = units_] {
     for (const Load& load : loads) load(units);
   };

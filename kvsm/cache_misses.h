@@ -1,6 +1,6 @@
 // CacheMisses lets an event loop read a state on disk without ever waiting for the disk.
 //
-//     CacheMisses misses;                                  // It belongs to one request.
+//     CacheMisses misses;                                  // It belongs to one reader.
 //     { CacheMisses::Scope scope(machine.work(), &misses); query.Step(slice); }
 //     if (auto load = misses.TakeLoad()) ...               // Run it on another thread, and then repeat the step.
 //
@@ -55,10 +55,14 @@ class CacheMisses {
 
   static bool IsAttempting(const Work& work) { return work.misses() != nullptr && work.misses()->is_attempting_; }
   // Returns true if the step must end, because it needs a load.
-  static bool HasMissed(const Work& work) { return work.misses() != nullptr && !work.misses()->loads_.empty(); }
+  static bool HasMissed(const Work& work) { return work.misses() != nullptr && work.misses()->needs_load(); }
 
-  // Returns the work that must precede the next step, or null. Each call reads further ahead than the last one.
+  bool needs_load() const { return !loads_.empty(); }
+  // Returns the work that must precede the next step, or null. Each call reads further ahead than the last one,
+  // unless that was in vain.
   std::function<void()> TakeLoad();
+  // Call this when the steps have advanced. A later miss of an earlier place then says nothing about the cache.
+  void OnAdvanced() { places_.clear(); }
 
  private:
   // Returns true if loading has twice failed to keep `place` in the cache.
@@ -67,6 +71,7 @@ class CacheMisses {
   std::vector<Load> loads_;
   std::vector<size_t> places_;  // Holds the hashes of the latest places that were missed.
   uint64_t units_ = 0;          // The last load has read this far ahead.
+  bool may_read_ahead_ = true;
   bool is_attempting_ = false;
 };
 

@@ -116,7 +116,7 @@ class Engine {
   virtual void Append(const VersionView& version) = 0;
   // Deletes what is there in `range`, by key, each by the next change of `revision`, from `sub` on, until `slice` is
   // over. `before` hears of each what it was; if the range wants no values, maybe only of those with a lease. True:
-  // there may be more, from `next` on. Requires: as Append.
+  // there may be more, from `next` on. A miss (cache_misses.h) ends it like the slice. Requires: as Append.
   virtual bool DeleteSome(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
                           std::string& next) = 0;
   // A whole state is about to be added, by LoadBase and Append. Until EndLoad nothing is asked.
@@ -154,7 +154,7 @@ class Engine {
 
   // What only revisions before `revision` can see may go, now or later. Requires: it is the latest compaction.
   void Compact(Revision revision) { CompactSome(revision, Slice::Whole(work_)); }
-  // The same until `slice` is over. True: there is more to do, and nothing is compacted before that is done.
+  // The same until `slice` is over or the cache is missed. True: there is more to do, and nothing is compacted yet.
   virtual bool CompactSome(Revision revision, const Slice& slice) = 0;
   // Goes on forgetting, for about so many versions. Changes nothing that can be seen; false: there is nothing to do.
   virtual bool Collect(size_t versions_max) = 0;
@@ -175,6 +175,8 @@ class Engine {
   // Removes all rows whose names begin with `prefix`, in constant time. Older programs refuse to open the state until
   // Collect has freed those rows. Requires: no such prefix begins with another.
   virtual void DropRows(std::string_view /*prefix*/) {}
+  // Lets SetRow set the row `name` without reading, even if it has been dropped. Returns false if that needs a load.
+  virtual bool ReuseRows(std::string_view /*name*/) { return true; }
   // Those whose name begins so, in their order.
   using RowVisitor = absl::FunctionRef<void(std::string_view name, std::string_view value)>;
   virtual void ScanRows(std::string_view, RowVisitor) const {}

@@ -104,6 +104,8 @@ void Leases::CountKey(Lease& lease, std::string_view key, int64_t sign) {
   key_bytes_ += bytes;
 }
 
+bool Leases::PrepareAttach(LeaseId id) { return engine_ == nullptr || engine_->ReuseRows(RowName(kKeyRow, id)); }
+
 void Leases::Attach(LeaseId id, std::string_view key) {
   const auto at = leases_.find(id);
   LOCKSTEP_CHECK(at != leases_.end());

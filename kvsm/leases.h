@@ -50,6 +50,8 @@ class Leases {
   // Does at once what Detach would do for each key of a lease that has been taken out.
   void DetachAll(LeaseId id);
 
+  // Returns false if Attach must wait for a load (cache_misses.h), because an earlier lease with this id has left rows.
+  bool PrepareAttach(LeaseId id);
   void Attach(LeaseId id, std::string_view key);
   // Nothing, if the lease has gone.
   void Detach(LeaseId id, std::string_view key);

@@ -82,6 +82,20 @@ class Machine::Rest {
   size_t head_bytes_ = 0;
 };
 
+// Applies a put whose key was not in the cache.
+class Machine::PutRest final : public Rest {
+ public:
+  explicit PutRest(etcdserverpb::PutRequest request) : request_(std::move(request)) {}
+  bool Step(Machine& machine, const Slice&) override {
+    if (PutMisses(machine.store_, request_, machine.reply_bytes_max_ > 0)) return true;
+    error = Put(machine.store_, machine.leases_, request_, body, machine.reply_bytes_max_);
+    return false;
+  }
+
+ private:
+  const etcdserverpb::PutRequest request_;
+};
+
 class Machine::DeletionRest final : public Rest {
  public:
   bool Step(Machine& machine, const Slice& slice) override {
@@ -271,6 +285,10 @@ Error Machine::RunPut(const Command& command, std::string& reply) {
   const Error denied = Permit(auth_, leases_, command.asker, put_);
   if (denied != Error::kNone) return denied;
   if (HasAlarm(AlarmType::NOSPACE)) return Error::kNoSpace;
+  if (PutMisses(store_, put_, reply_bytes_max_ > 0)) {
+    rest_ = std::make_unique<PutRest>(std::move(put_));
+    return Error::kNone;
+  }
   Encoded response;
   const Error error = Put(store_, leases_, put_, response, reply_bytes_max_);
   if (error == Error::kNone) response.AppendTo(reply);

@@ -62,7 +62,7 @@ class Machine {
   // Appends the reply to `reply`, as command.h says.
   void Apply(std::string_view command, std::string& reply) { ApplySome(command, Slice::Whole(work()), reply); }
   // The same until `slice` is over. True: there is more to do, and no reply yet: it is to be called again with the same
-  // command, before any other.
+  // command, before any other. Within a CacheMisses::Scope, it also pauses where it would wait for the disk.
   bool ApplySome(std::string_view command, const Slice& slice, std::string& reply);
   // Limits the reply bodies of the puts, deletions and transactions that begin from now on. The limit never changes
   // what a command does to the state, so nodes may have different ones. A command whose body would be larger replies
@@ -161,6 +161,7 @@ class Machine {
 
   // What is left to do of a command that may be long.
   class Rest;
+  class PutRest;
   class DeletionRest;
   class TxnRest;
   class CompactionRest;
@@ -199,6 +200,7 @@ class Machine {
   const std::unique_ptr<ZnodeHost> znodes_;
   uint32_t recorded_version_ = 0;  // This is 0 until a command records the cluster version.
   bool is_downgraded_ = false;
+  std::set<std::string> unused_token_rows_;  // Open has found rows with these hashes, which an older release has left.
   bool are_token_rows_current_ = false;  // The engine's token rows lack only the changes that auth_ reports.
 
   bool is_cluster_saved_ = false;  // Alarms, members and users lie as they are in the engine's rows.

@@ -67,14 +67,18 @@ absl::StatusOr<std::unique_ptr<Machine>> Machine::Open(std::unique_ptr<Engine> e
   head.set_compact_revision(numbers.compact_revision());
   head.set_log_millis(numbers.log_millis());
   head.set_leases_granted(numbers.leases_granted());
-  if (head.cluster_version() >= kClusterVersionChecks) {
-    bool are_tokens_read = true;
-    engine->ScanRows(kTokenRow, [&](std::string_view, std::string_view row) {
+  bool are_tokens_read = true;
+  std::set<std::string> unused_rows;
+  engine->ScanRows(kTokenRow, [&](std::string_view name, std::string_view row) {
+    if (head.cluster_version() < kClusterVersionChecks) {
+      unused_rows.emplace(name.substr(kTokenRow.size()));
+    } else {
       are_tokens_read &= head.mutable_auth()->add_tokens()->ParseFromArray(row.data(), static_cast<int>(row.size()));
-    });
-    if (!are_tokens_read) return absl::DataLossError("key-value store: corrupt token row");
-  }
+    }
+  });
+  if (!are_tokens_read) return absl::DataLossError("key-value store: corrupt token row");
   auto machine = std::make_unique<Machine>(std::move(engine));
+  machine->unused_token_rows_ = std::move(unused_rows);
   machine->RestoreHead(head);
   machine->is_cluster_saved_ = true;
   machine->are_token_rows_current_ = true;
@@ -96,8 +100,7 @@ void Machine::SaveTokenRows(std::set<std::string> changed) {
   const bool has_rows = recorded_version_ >= kClusterVersionChecks;
   if (!has_rows && !changed.empty()) is_cluster_saved_ = false;
   if (!std::exchange(are_token_rows_current_, true)) {
-    engine.ScanRows(kTokenRow,
-                    [&](std::string_view name, std::string_view) { changed.emplace(name.substr(kTokenRow.size())); });
+    changed.merge(std::exchange(unused_token_rows_, {}));
     for (const auto& [hash, token] : auth_.tokens()) changed.insert(hash);
   } else if (!has_rows) {
     return;

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "kvsm/cache_misses.h"
+
 namespace lockstep::kvsm {
 namespace {
 
@@ -21,18 +23,18 @@ Revocation::Revocation(Store& store, Leases& leases, LeaseId id, bool may_drop_r
   }
   is_detached_ = may_drop_rows;
   if (is_detached_) leases.DetachAll(id);
-  is_contiguous_ = HasExactly(KeyRange::Between(*keys_.begin(), *keys_.rbegin()), keys_.size() - 1);
 }
 
 bool Revocation::Step(const Slice& slice) {
   while (!keys_.empty() || !end_.empty()) {
     if (slice.is_over()) return true;
     if (singles_ == 0 && !keys_.empty()) {
-      ExtendRange();
+      if (!CacheMisses::Attempt(store_.engine().work(), [this] { ExtendRange(); })) return true;
     } else if (!end_.empty()) {
-      if (!Delete(KeyRange::Between(begin_, end_), slice)) end_.clear();
+      if (Delete(KeyRange::Between(begin_, end_), slice)) return true;
+      end_.clear();
     } else {
-      Delete(KeyRange::One(*keys_.begin()), Slice::Whole(store_.engine().work()));
+      if (Delete(KeyRange::One(*keys_.begin()), Slice::Whole(store_.engine().work()))) return true;
       keys_.erase(keys_.begin());
       --singles_;
     }
@@ -41,12 +43,15 @@ bool Revocation::Step(const Slice& slice) {
 }
 
 void Revocation::ExtendRange() {
+  if (!is_contiguous_.has_value()) {
+    is_contiguous_ = HasExactly(KeyRange::Between(*keys_.begin(), *keys_.rbegin()), keys_.size() - 1);
+  }
   const size_t count = std::min(stride_, keys_.size());
   store_.engine().work().Spend(1 + count / kNamesPerUnit);
   const auto after = std::next(keys_.begin(), static_cast<ptrdiff_t>(count));
   std::string end = *std::prev(after) + '\0';
   if (end_.empty()) begin_ = *keys_.begin();
-  if (!is_contiguous_ && !HasExactly(KeyRange::Between(end_.empty() ? begin_ : end_, end), count)) {
+  if (!*is_contiguous_ && !HasExactly(KeyRange::Between(end_.empty() ? begin_ : end_, end), count)) {
     singles_ = count;
     return;
   }

@@ -4,6 +4,7 @@
 #define LOCKSTEP_KVSM_REVOCATION_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include "absl/container/btree_set.h"
@@ -17,7 +18,7 @@ class Revocation {
   // `may_drop_rows` is true if every member can open a state after Engine::DropRows. Requires: the lease exists.
   Revocation(Store& store, Leases& leases, LeaseId id, bool may_drop_rows);
 
-  // Deletes keys until `slice` is over. Returns true if more remain.
+  // Deletes keys until `slice` is over, or the cache is missed. Returns true if more remain.
   bool Step(const Slice& slice);
 
  private:
@@ -30,8 +31,8 @@ class Revocation {
   absl::btree_set<std::string> keys_;  // Holds the remaining keys after the range.
   const size_t stride_;
   bool is_detached_ = false;
-  bool is_contiguous_ = false;  // No other key lies between any two keys of the lease.
-  size_t singles_ = 0;          // This many of `keys_` are to be deleted one by one.
+  std::optional<bool> is_contiguous_;  // No other key lies between any two keys of the lease.
+  size_t singles_ = 0;                 // This many of `keys_` are to be deleted one by one.
   // The range [begin_, end_) has only keys of the lease. There is none while `end_` is empty.
   std::string begin_;
   std::string end_;

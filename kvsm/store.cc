@@ -1,6 +1,7 @@
 #include "kvsm/store.h"
 
 #include "core/check.h"
+#include "kvsm/cache_misses.h"
 
 namespace lockstep::kvsm {
 
@@ -13,6 +14,14 @@ Error Moment::Resolve(Revision wanted, Revision& at) const {
   if (wanted < compact_revision) return Error::kCompacted;
   at = wanted == revision ? now : wanted;
   return Error::kNone;
+}
+
+bool Store::Misses(std::string_view key, bool wants_value) const {
+  if (engine_->work().misses() == nullptr) return false;
+  VersionView found;
+  return !CacheMisses::Attempt(engine_->work(), [&] {
+    wants_value ? engine_->Find(key, kNewest, found) : engine_->FindWithoutValue(key, found);
+  });
 }
 
 void Store::Put(std::string_view key, std::string_view value, LeaseId lease) {

@@ -58,6 +58,12 @@ class Store {
   bool is_open() const { return is_open_; }
 
   // ---- Writes.
+  // Returns true if the command must pause, because it cannot look `key` up without a load (cache_misses.h).
+  bool Misses(std::string_view key, bool wants_value) const;
+  // Returns true if the command must pause, because it cannot attach a key to `lease` without a load.
+  bool MissesRowsOf(LeaseId lease) {
+    return lease != 0 && leases_.Find(lease) != nullptr && !leases_.PrepareAttach(lease);
+  }
   // Requires: the lease is there, if not 0. The previous version's lease lets the key go.
   void Put(std::string_view key, std::string_view value, LeaseId lease);
   // Deletes keys of `range`, from its beginning on, until `slice` is over; as Engine::DeleteSome.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvsm/cache_misses.h"
+
 namespace lockstep::kvsm {
 namespace {
 
@@ -72,11 +74,18 @@ bool Holds(const Compare& compare, const VersionView& version) {
   }
 }
 
+// Runs `step` as an attempt (cache_misses.h), and returns true if it has more to do or was abandoned.
+bool StepFromCache(const Store& store, absl::FunctionRef<bool()> step) {
+  bool has_more = true;
+  CacheMisses::Attempt(store.engine().work(), [&] { has_more = step(); });
+  return has_more;
+}
+
+bool KeepsPart(const PutRequest& request) { return request.ignore_value() || request.ignore_lease(); }
+
 Error CheckPut(const Store& store, const Leases& leases, const PutRequest& request) {
   VersionView before;
-  if ((request.ignore_value() || request.ignore_lease()) && !store.engine().Find(request.key(), kNewest, before)) {
-    return Error::kKeyNotFound;
-  }
+  if (KeepsPart(request) && !store.engine().Find(request.key(), kNewest, before)) return Error::kKeyNotFound;
   if (request.lease() != 0 && leases.Find(request.lease()) == nullptr) return Error::kLeaseNotFound;
   return Error::kNone;
 }
@@ -92,7 +101,7 @@ Error CheckRange(const Moment& moment, const etcdserverpb::RangeRequest& request
 void PutChecked(Store& store, const PutRequest& request, bool wants_response, Encoded& response) {
   VersionView before;
   const bool wants_previous = wants_response && request.prev_kv();
-  const bool looks = wants_previous || request.ignore_value() || request.ignore_lease();
+  const bool looks = wants_previous || KeepsPart(request);
   const bool found = looks && store.engine().Find(request.key(), kNewest, before);
   if (wants_previous && found) response.AppendKeyValue(kPreviousPair, before);
   const LeaseId lease = request.ignore_lease() ? before.lease : request.lease();
@@ -107,6 +116,11 @@ bool AnyOperation(const TxnRequest& request, bool (*is)(const RequestOp&)) {
 }
 
 }  // namespace
+
+bool PutMisses(Store& store, const PutRequest& request, bool wants_response) {
+  return store.MissesRowsOf(request.lease()) ||
+         store.Misses(request.key(), KeepsPart(request) || (wants_response && request.prev_kv()));
+}
 
 Error Put(Store& store, const Leases& leases, const PutRequest& request, Encoded& response, size_t bytes_max) {
   // Of a single put the lease is looked at first.
@@ -165,7 +179,7 @@ bool TxnRun::Decide(const Store& store, const Slice& slice) {
     const TxnRequest& request = *last.request;
     if (!last.is_decided) {
       while (last.holds && last.compare < request.compare_size()) {
-        if (slice.is_over() || Compare(store, slice, last)) return true;
+        if (slice.is_over() || StepFromCache(store, [&] { return Compare(store, slice, last); })) return true;
       }
       last.is_decided = true;
       items_.push_back({Item::Kind::kBegin, last.holds});
@@ -214,7 +228,11 @@ bool TxnRun::Check(const Store& store, const Leases& leases, const Slice& slice)
     const RequestOp* const operation = items_[checked_ % items_.size()].operation;
     if (operation == nullptr) continue;
     const bool is_first = checked_ < items_.size();
-    if (is_first && operation->has_request_put()) error_ = CheckPut(store, leases, operation->request_put());
+    if (is_first && operation->has_request_put()) {
+      const PutRequest& put = operation->request_put();
+      if (KeepsPart(put) && store.Misses(put.key(), /*wants_value=*/true)) return true;
+      error_ = CheckPut(store, leases, put);
+    }
     if (!is_first && operation->has_request_range()) error_ = CheckRange(moment(store), operation->request_range());
   }
   return false;
@@ -271,9 +289,10 @@ void TxnRun::AddResult(int number, Encoded result) {
 bool TxnRun::RunOperation(Store& store, const Slice& slice, const RequestOp& operation) {
   if (operation.has_request_range()) {
     // A range changes nothing, and Check has found every error that it can have.
-    if (!omits_ && RunRange(store, slice, operation.request_range())) return true;
+    if (!omits_ && StepFromCache(store, [&] { return RunRange(store, slice, operation.request_range()); })) return true;
     EndOperation(kRange);
   } else if (operation.has_request_put()) {
+    if (PutMisses(store, operation.request_put(), /*wants_response=*/!omits_)) return true;
     Encoded before;
     PutChecked(store, operation.request_put(), /*wants_response=*/!omits_, before);
     result_.AppendHeader(store.Within().revision);

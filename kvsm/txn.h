@@ -26,6 +26,8 @@ namespace lockstep::kvsm {
 // ends with kResponseOmitted, which is the one error that does not mean "nothing has changed". Its response then holds
 // only `succeeded` or `deleted`. With a limit of 0, nothing is read for the sake of the response.
 
+// Returns true if Put must wait for a load (cache_misses.h). The other writes pause by themselves.
+bool PutMisses(Store& store, const etcdserverpb::PutRequest& request, bool wants_response);
 // Errors: kLeaseNotFound; kKeyNotFound if what is to be kept is not there; kResponseOmitted.
 Error Put(Store& store, const Leases& leases, const etcdserverpb::PutRequest& request, Encoded& response,
           size_t bytes_max);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
 #include "kvsm/disk/disk_engine.h"
 #include "kvsm/varint.h"
 
@@ -45,9 +46,9 @@ bool DiskEngine::TryFlush() const {
 // writes stay in the batch until the commit (EndTurn), whose caller can wait for free space.
 void DiskEngine::WriteEarly() {
   if (is_persistent() && rows_.unwritten() + counts_.changed() >= database_->options_.unwritten_rows_max &&
-      TryFlush()) {
+      !CacheMisses::HasMissed(work()) && TryFlush()) {
     SetCountRows();
-    rows_.WriteUndoably();
+    CacheMisses::Attempt(work(), [this] { rows_.WriteUndoably(work()); });
   }
   if (turn_->batch.Count() >= database_->thresholds().batch_records) TryFlush();
   if (turn_->batch.GetDataSize() > database_->thresholds().batch_bytes) Flush();
@@ -75,12 +76,16 @@ absl::Status DiskEngine::EndTurn() {
   return absl::OkStatus();
 }
 
+bool DiskEngine::ReuseRows(std::string_view name) {
+  if (!rows_.IsDropped(name)) return true;
+  Flush();
+  if (!CacheMisses::Attempt(work(), [&] { rows_.Reuse(name, work()); })) return false;
+  rows_.Set(kFormatRow, CurrentFormat());
+  return true;
+}
+
 void DiskEngine::SetRow(std::string_view name, std::string_view value) {
-  if (rows_.IsDropped(name)) {
-    Flush();
-    rows_.Reuse(name);
-    rows_.Set(kFormatRow, CurrentFormat());
-  }
+  LOCKSTEP_CHECK(ReuseRows(name));
   rows_.Set(name, value);
   // A state that is being loaded from a snapshot is ignored by crash recovery until its first commit, which sets
   // `is_active_`. Before that commit, rows can therefore be written without undo records.

@@ -68,7 +68,7 @@ void DiskEngine::SetBulkRow(std::string_view name, std::string_view value) {
 std::unique_ptr<Engine::RowCursor> DiskEngine::FreezeBulkRows() {
   // Write any uncommitted rows, so that the cursor sees them. There are none unless commands have been applied since
   // the last commit (EndTurn).
-  for (Flush(); rows_.unwritten() > 0; Flush()) rows_.WriteUndoably();
+  for (Flush(); rows_.unwritten() > 0; Flush()) rows_.WriteUndoably(work());
   return std::make_unique<BulkCursor>(database_, state_);
 }
 

@@ -1,4 +1,5 @@
-// Tests that sliced reads of a cold state leave all files to their loads, and answer as the memory engine does.
+// Tests that sliced reads and commands on a cold state leave all files to their loads, and answer as the memory engine
+// does.
 #include "kvsm/cache_misses.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +12,10 @@
 #include <thread>
 
 #include "kvsm/api/kv.pb.h"
+#include "kvsm/api/lease.pb.h"
+#include "kvsm/cluster_version.h"
 #include "kvsm/command.h"
+#include "kvsm/command.pb.h"
 #include "kvsm/image.h"
 #include "kvsm/query.h"
 #include "kvsm/testing/engines.h"
@@ -51,6 +55,34 @@ class CacheMissesTest : public testing::TestWithParam<uint32_t> {
     put.set_value(std::string(Below(300), static_cast<char>('a' + Below(26))));
     Apply(CommandKind::kPut, put);
   }
+  // Applies `request` to the disk's state in steps. Nothing else is written meanwhile.
+  void ExpectSameReply(CommandKind kind, const google::protobuf::MessageLite& request) {
+    const std::string command = EncodeCommand(kind, 0, request.SerializeAsString());
+    std::string expected;
+    memory->Apply(command, expected);
+    std::string reply;
+    Drive([&] { return disk->ApplySome(command, Slice(disk->work()), reply); }, /*may_write=*/false);
+    EXPECT_EQ(reply, expected);
+    const uint64_t before = rocksdb::get_iostats_context()->bytes_read;
+    ASSERT_EQ(disk->EndTurn(), absl::OkStatus());
+    bytes_read += rocksdb::get_iostats_context()->bytes_read - before;
+  }
+  etcdserverpb::PutRequest DrawPut() {
+    etcdserverpb::PutRequest put;
+    put.set_key(Key() + (Below(2) == 0 ? Key() : ""));
+    put.set_prev_kv(Below(2) == 0);
+    put.set_ignore_value(Below(8) == 0);
+    if (!put.ignore_value()) put.set_value(std::string(Below(300), 'w'));
+    return put;
+  }
+  etcdserverpb::DeleteRangeRequest DrawDeletion() {
+    etcdserverpb::DeleteRangeRequest deletion;
+    const uint32_t first = 100 + Below(200);
+    deletion.set_key("k" + std::to_string(first));
+    if (Below(3) != 0) deletion.set_range_end("k" + std::to_string(first + Below(25)));
+    deletion.set_prev_kv(Below(2) == 0);
+    return deletion;
+  }
   void Compact() {
     etcdserverpb::CompactionRequest compaction;
     compaction.set_revision(memory->revision() - 100);
@@ -80,8 +112,8 @@ class CacheMissesTest : public testing::TestWithParam<uint32_t> {
     disk->work().SetSlice(1 + Below(100));
   }
 
-  // Repeats `step` until it returns false, with writes in between, and counts what the steps and the loads do.
-  void Drive(const std::function<bool()>& step) {
+  // Repeats `step` until it returns false, possibly with writes in between, and counts what the steps and the loads do.
+  void Drive(const std::function<bool()>& step, bool may_write = true) {
     CacheMisses misses;
     for (int steps = 0; steps < 100'000; ++steps) {
       {
@@ -94,10 +126,10 @@ class CacheMissesTest : public testing::TestWithParam<uint32_t> {
       if (const std::function<void()> load = misses.TakeLoad()) {
         const std::jthread loader(load);
         // The state goes on changing meanwhile.
-        if (Below(8) == 0) Write();
+        if (may_write && Below(8) == 0) Write();
         ++loads;
       }
-      if (Below(8) == 0) Write();
+      if (may_write && Below(8) == 0) Write();
     }
     FAIL() << "the steps do not end";
   }
@@ -154,12 +186,94 @@ TEST_P(CacheMissesTest, QueriesReadNoFile) {
   EXPECT_GT(loads, 0);
 }
 
+TEST_P(CacheMissesTest, CommandsReadNoFile) {
+  for (int i = 0; i < 6; ++i) {
+    Restart();
+    for (int puts = 0; puts < 20; ++puts) ExpectSameReply(CommandKind::kPut, DrawPut());
+    Restart();
+    ExpectSameReply(CommandKind::kDeleteRange, DrawDeletion());
+    Restart();
+    etcdserverpb::TxnRequest txn;
+    etcdserverpb::Compare& compare = *txn.add_compare();
+    compare.set_key(Key());
+    compare.set_range_end("l");
+    compare.set_result(etcdserverpb::Compare::LESS);
+    compare.set_version(100);
+    *txn.add_success()->mutable_request_range() = DrawRange();
+    *txn.add_success()->mutable_request_put() = DrawPut();
+    *txn.add_success()->mutable_request_delete_range() = DrawDeletion();
+    *txn.add_success()->mutable_request_range() = DrawRange();
+    ExpectSameReply(CommandKind::kTxn, txn);
+    Restart();
+    etcdserverpb::CompactionRequest compaction;
+    compaction.set_revision(memory->revision() - 200);
+    ExpectSameReply(CommandKind::kCompact, compaction);
+    EXPECT_EQ(disk->bytes(), memory->bytes());
+  }
+  EXPECT_EQ(bytes_read, 0u);
+  EXPECT_GT(loads, 0);
+  EXPECT_EQ(ImageOf(disk), ImageOf(memory));
+}
+
+TEST_P(CacheMissesTest, ALeaseEndsAndReturnsWithoutReadingAFile) {
+  proto::SetClusterVersion version;
+  version.set_version(kClusterVersionDroppedRows);
+  Apply(CommandKind::kSetClusterVersion, version);
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_id(7);
+  grant.set_ttl(100);
+  etcdserverpb::LeaseRevokeRequest revocation;
+  revocation.set_id(grant.id());
+  for (const uint64_t divisor : {1, 200, 200, 1}) {
+    ExpectSameReply(CommandKind::kLeaseGrant, grant);
+    const std::string prefix = Key();
+    for (int i = 0; i < 60; ++i) {
+      etcdserverpb::PutRequest put;
+      put.set_key(i % 10 == 0 ? Key() : prefix + Key());
+      put.set_lease(grant.id());
+      ExpectSameReply(CommandKind::kPut, put);
+    }
+    Restart();
+    disk->work().SetThresholdDivisor(divisor);
+    ExpectSameReply(CommandKind::kLeaseRevoke, revocation);
+    Restart();
+  }
+  EXPECT_EQ(bytes_read, 0u);
+  EXPECT_EQ(ImageOf(disk), ImageOf(memory));
+}
+
+TEST_P(CacheMissesTest, CommandsEndAlthoughTheCacheKeepsTooLittle) {
+  for (const uint64_t cache_bytes : {1, 300, 3000}) {
+    Restart(cache_bytes);
+    for (int i = 0; i < 20; ++i) ExpectSameReply(CommandKind::kPut, DrawPut());
+    for (int i = 0; i < 3; ++i) ExpectSameReply(CommandKind::kDeleteRange, DrawDeletion());
+  }
+  EXPECT_GT(bytes_read, 0u);
+  EXPECT_EQ(ImageOf(disk), ImageOf(memory));
+}
+
 TEST_P(CacheMissesTest, QueriesEndAlthoughTheCacheKeepsTooLittle) {
   for (const uint64_t cache_bytes : {1, 300, 3000}) {
     Restart(cache_bytes);
     for (int i = 0; i < 8; ++i) ExpectSameAnswer(DrawRange());
   }
   EXPECT_GT(bytes_read, 0u);
+}
+
+TEST(CacheMissesOfAFullCache, ALoadThatWasInVainIsRepeatedWithoutReadingAhead) {
+  Work work;
+  CacheMisses misses;
+  const CacheMisses::Scope scope(work, &misses);
+  bool is_cached = false;
+  const auto read = [&] {
+    if (is_cached) return;
+    ASSERT_TRUE(CacheMisses::IsAttempting(work)) << "the read waits for the disk";
+    throw CacheMisses::Miss{"place", [&is_cached](uint64_t units) { is_cached = units == 1; }};
+  };
+  for (int loads = 0; !CacheMisses::Attempt(work, read); ++loads) {
+    ASSERT_LT(loads, 2);
+    misses.TakeLoad()();
+  }
 }
 
 TEST_P(CacheMissesTest, AnImageReadsNoFile) {

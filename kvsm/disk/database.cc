@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "kvsm/disk/disk_engine.h"
 #include "kvsm/disk/key_cache.h"
@@ -138,6 +139,8 @@ void DiskDatabase::ReadOrMiss(const Work& work, absl::FunctionRef<void()> read,
     return read();
   } catch (CacheMisses::Miss& miss) {
     if (files_->cache_bytes() >= thresholds().block_bytes) miss = describe();
+    // The same place in new tables is other data, which no load has tried to keep yet.
+    absl::StrAppend(&miss.place, " ", files_->tables_version());
     throw;
   }
 }

@@ -98,7 +98,6 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   bool ReadValue(StateNumber state, const rocksdb::Snapshot* snapshot, ChangePosition position,
                  rocksdb::PinnableSlice& space, std::string_view& value, bool may_wait = true) const;
   void SetServing(StateNumber state, rocksdb::WriteBatch& batch) const { files_->SetServing(state, batch); }
-  void RemoveStates(StateNumber first, StateNumber last) { files_->RemoveStates(first, last); }
 
   const DiskOptions options_;
   const std::unique_ptr<runtime::StateFiles> files_;

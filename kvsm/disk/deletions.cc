@@ -29,7 +29,12 @@ bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& 
     }
     if (range.kind == KeyRange::Kind::kOne) {
       VersionView found;
-      if (!LookUp(from, kNewest, range.wants_values, found)) break;
+      bool exists = false;
+      if (!CacheMisses::Attempt(work(), [&] { exists = LookUp(from, kNewest, range.wants_values, found); })) {
+        next = std::move(from);
+        return true;
+      }
+      if (!exists) break;
       before(found);
       Append({from, {}, 0, revision, 0, 0, sub++});
       break;
@@ -59,25 +64,35 @@ bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& 
 bool DiskEngine::DeleteEach(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
                             std::string& next) {
   Flush();
-  for (KeyCursor walk = KeysOf(range); !walk.is_over();) {
-    work().Spend(1);
-    if (VersionView found; walk.Find(kNewest, found)) {
+  next.assign(range.begin);
+  bool has_more = true;
+  CacheMisses::Attempt(work(), [&] {
+    KeyRange rest = range;
+    rest.begin = next;
+    KeyCursor walk = KeysOf(rest);
+    while (!walk.is_over()) {
       work().Spend(1);
-      before(found);
-      const VersionView deletion{walk.key(), {}, 0, revision, 0, 0, sub++};
-      Measure(deletion);
-      MeasureReplaced(revision, WriteDeletion(walk, found, deletion));
-      counts_.Remove(walk.key(), revision);
-      counts_.Weigh(walk.key(), KeyWeight{} - WeightOf(found, walk.bytes_found()), revision);
-      WriteEarly();
-    }
-    walk.Next();
-    if (!walk.is_over() && slice.is_over()) {
+      VersionView found;
+      const bool exists = walk.Find(kNewest, found);
+      next.assign(walk.key()).push_back('\0');
+      if (exists) {
+        work().Spend(1);
+        before(found);
+        const VersionView deletion{walk.key(), {}, 0, revision, 0, 0, sub++};
+        Measure(deletion);
+        MeasureReplaced(revision, WriteDeletion(walk, found, deletion));
+        counts_.Remove(walk.key(), revision);
+        counts_.Weigh(walk.key(), KeyWeight{} - WeightOf(found, walk.bytes_found()), revision);
+        WriteEarly();
+      }
+      walk.Next();
+      if (walk.is_over()) break;
       next.assign(walk.key());
-      return true;
+      if (slice.is_over()) return;
     }
-  }
-  return false;
+    has_more = false;
+  });
+  return has_more;
 }
 
 Predecessor DiskEngine::WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion) {

@@ -18,6 +18,16 @@ namespace {
 
 constexpr uint64_t kBucketsPerUnit = 64;
 
+// Runs `scan`, which begins anew after a miss. The miss therefore loads all the remaining keys of its range at once.
+void ScanAtOnce(absl::FunctionRef<void()> scan) {
+  try {
+    scan();
+  } catch (CacheMisses::Miss& miss) {
+    if (miss.load != nullptr) miss.load = [load = std::move(miss.load)](uint64_t) { load(UINT64_MAX); };
+    throw;
+  }
+}
+
 }  // namespace
 
 DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state)
@@ -34,7 +44,9 @@ DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state
 DiskEngine::~DiskEngine() {
   // Delete this engine's data unless a restart would recover it. A restart recovers the data only if the engine is
   // persistent and has committed at least one write batch, which sets `is_active_`.
-  if (snapshot_ == nullptr && !(is_active_ && is_persistent())) Dismantle(Slice::Whole(work()));
+  if (snapshot_ == nullptr && !(is_active_ && is_persistent()) && Release()) {
+    database_->files_->RemoveStates(state_, state_ + 1);
+  }
 }
 
 std::unique_ptr<Engine> DiskEngine::Freeze() const {
@@ -208,16 +220,12 @@ void DiskEngine::ScanChanges(ChangePosition first, Revision last, Visitor visito
 int64_t DiskEngine::CountWithin(std::string_view begin, std::string_view end) const {
   int64_t count = 0;
   VersionView found;
-  try {
+  ScanAtOnce([&] {
     for (KeyCursor walk = KeysOf(KeyRange::Between(begin, end).WithValues(false)); !walk.is_over(); walk.Next()) {
       work().Spend(1);
       if (walk.Find(kNewest, found)) ++count;
     }
-  } catch (CacheMisses::Miss& miss) {
-    // A count begins anew after a miss, so all of its keys are loaded at once.
-    if (miss.load != nullptr) miss.load = [load = std::move(miss.load)](uint64_t) { load(UINT64_MAX); };
-    throw;
-  }
+  });
   return count;
 }
 
@@ -246,29 +254,49 @@ int64_t DiskEngine::Count(const KeyRange& range, Revision at) const {
   return CountBefore(range.end) - CountBefore(range.begin);
 }
 
-// Splits the key-count bucket of the newly added `key` in the middle. If `key` is the last key of the bucket, keys are
-// probably arriving in order. The bucket is then split just before `key`, which needs no scan to count the two parts.
+KeyCursor DiskEngine::KeysInBucket(KeyCounts::Place place, std::string_view first) const {
+  const std::string end = counts_.EndOf(place);
+  return KeysOf((end.empty() ? KeyRange::From(first) : KeyRange::Between(first, end)).WithValues(false));
+}
+
+// If the newly added `key` is the last one of its bucket, keys are probably arriving in order. The bucket is then split
+// just before `key`, which needs no scan to count the two parts. A split that misses the cache is made later.
 void DiskEngine::SplitBucket(std::string_view key, const KeyWeight& weight) {
   Flush();
   const KeyCounts::Place place = counts_.Find(key);
+  bool is_last = false;
+  CacheMisses::Attempt(work(), [&] {
+    KeyCursor behind = KeysInBucket(place, key);
+    behind.Next();
+    is_last = behind.is_over();
+  });
+  if (is_last && counts_[place].first < key) return counts_.Split(key, 1, 0, weight);
+  unsplit_.emplace_back(key);
+}
+
+void DiskEngine::SplitInHalves() {
+  for (; !unsplit_.empty() && !CacheMisses::HasMissed(work()); unsplit_.pop_back()) {
+    const KeyCounts::Place place = counts_.Find(unsplit_.back());
+    if (!counts_.IsTooLarge(counts_[place])) continue;
+    Flush();
+    if (!CacheMisses::Attempt(work(), [&] { ScanAtOnce([&] { SplitInHalf(place); }); })) return;
+  }
+}
+
+void DiskEngine::SplitInHalf(KeyCounts::Place place) {
   const KeyCounts::Bucket& bucket = counts_[place];
-  const std::string end = counts_.EndOf(place);
-  const auto is_within = [&end](const KeyCursor& walk) { return !walk.is_over() && (end.empty() || walk.key() < end); };
-  KeyCursor behind = KeysOf(KeyRange::From(key).WithValues(false));
-  behind.Next();
-  if (bucket.first < key && !is_within(behind)) return counts_.Split(key, 1, 0, weight);
   const int64_t lower = (bucket.count + bucket.gone) / 2;
   int64_t passed = 0;
   int64_t there = 0;
   KeyWeight below;
   VersionView found;
-  KeyCursor walk = KeysOf(KeyRange::From(bucket.first).WithValues(false));
-  for (; passed < lower && is_within(walk); walk.Next(), ++passed) {
+  KeyCursor walk = KeysInBucket(place, bucket.first);
+  for (; passed < lower && !walk.is_over(); walk.Next(), ++passed) {
     if (!walk.Find(kNewest, found)) continue;
     ++there;
     below += WeightOf(found, walk.bytes_found());
   }
-  if (!is_within(walk)) return counts_.SetGone(place, passed - there);
+  if (walk.is_over()) return counts_.SetGone(place, passed - there);
   const int64_t gone_below = std::min(bucket.gone, passed - there);
   counts_.Split(walk.key(), bucket.count - there, bucket.gone - gone_below, bucket.weight - below);
 }
@@ -333,6 +361,7 @@ void DiskEngine::Append(const VersionView& version) {
   } else if (!before.exists && counts_.Add(version.key)) {
     SplitBucket(version.key, more);
   }
+  SplitInHalves();
   WriteEarly();
 }
 
@@ -398,21 +427,27 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
       subtract(bytes);
       garbage_.Add(at, -bytes);
     };
-    for (ChangeCursor changes = ChangesFrom(*compacting_); !changes.is_over();) {
-      const VersionView& change = changes.change();
-      const Predecessor& before = changes.before();
-      if (change.mod_revision > revision) break;
-      compacting_ = {change.mod_revision, change.sub};
-      if (slice.is_over()) return true;
-      work().Spend(1);
-      if (garbage_.summaries().contains(change.mod_revision)) {
-        changes.Seek({change.mod_revision + 1, 0});
-        continue;
+    bool has_more = true;
+    CacheMisses::Attempt(work(), [&] {
+      ChangeCursor changes = ChangesFrom(*compacting_);
+      while (!changes.is_over() && changes.change().mod_revision <= revision) {
+        if (slice.is_over()) return;
+        const VersionView& change = changes.change();
+        const Predecessor& before = changes.before();
+        work().Spend(1);
+        if (garbage_.summaries().contains(change.mod_revision)) {
+          compacting_ = {change.mod_revision + 1, 0};
+          changes.Seek(*compacting_);
+          continue;
+        }
+        if (before.exists) free(change.mod_revision + (before.position.revision == change.mod_revision), before.bytes);
+        if (change.is_deletion()) free(change.mod_revision + 1, BytesOf(change));
+        compacting_ = {change.mod_revision, change.sub + 1};
+        changes.Next();
       }
-      if (before.exists) free(change.mod_revision + (before.position.revision == change.mod_revision), before.bytes);
-      if (change.is_deletion()) free(change.mod_revision + 1, BytesOf(change));
-      changes.Next();
-    }
+      has_more = false;
+    });
+    if (has_more) return true;
     for (const auto& [large, freed] : garbage_.summaries()) {
       free(large, freed.at_once);
       free(large + 1, freed.later);
@@ -460,13 +495,17 @@ bool DiskEngine::Collect(size_t versions_max) {
 }
 
 bool DiskEngine::Dismantle(const Slice&) {
+  if (Release()) database_->files_->DiscardState(state_);
+  return false;
+}
+
+bool DiskEngine::Release() {
   if (collector_ == nullptr) return false;
   collector_.reset();
   loader_.reset();
   turn_->batch.Clear();
   turn_->held.clear();
-  database_->RemoveStates(state_, state_ + 1);
-  return false;
+  return true;
 }
 
 }  // namespace lockstep::kvsm

@@ -85,6 +85,7 @@ class DiskEngine final : public Engine {
   bool is_persistent() const override { return database_->is_persistent(); }
   void SetRow(std::string_view name, std::string_view value) override;
   void DropRows(std::string_view prefix) override;
+  bool ReuseRows(std::string_view name) override;
   void ScanRows(std::string_view begin, RowVisitor visitor) const override { rows_.Scan(begin, visitor); }
   void SetBulkRow(std::string_view name, std::string_view value) override;
   std::unique_ptr<RowCursor> FreezeBulkRows() override;
@@ -143,9 +144,15 @@ class DiskEngine final : public Engine {
   // records which compaction will free the replaced version `before`.
   void Measure(const VersionView& version);
   void MeasureReplaced(Revision revision, const Predecessor& before);
+  KeyCursor KeysInBucket(KeyCounts::Place place, std::string_view first) const;
   void SplitBucket(std::string_view key, const KeyWeight& weight);
+  // Splits the buckets of `unsplit_`, until the cache is missed.
+  void SplitInHalves();
+  void SplitInHalf(KeyCounts::Place place);
   int64_t CountWithin(std::string_view begin, std::string_view end) const;
   int64_t CountBefore(std::string_view key) const;
+  // Lets go of all that refers to this state's data. Returns false if that has been done before.
+  bool Release();
 
   // ---- deletions.cc
   bool DeleteEach(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
@@ -197,6 +204,7 @@ class DiskEngine final : public Engine {
   bool has_bulk_rows_ = false;
   std::unique_ptr<Loader> loader_;  // The loader exists only between BeginLoad and EndLoad.
   KeyCounts counts_;
+  std::vector<std::string> unsplit_;  // The buckets of these keys may be too large.
   int64_t bytes_ = 0;
   ChangePosition last_change_;
   int64_t unsynced_ = 0;  // Counts the changes since the last sync was started.

@@ -41,7 +41,7 @@ bool KeyCounts::Add(std::string_view key) {
   ++group.count;
   ++total_;
   Change(bucket);
-  return bucket.count > keys_max_ || bucket.count + bucket.gone > 2 * keys_max_;
+  return IsTooLarge(bucket);
 }
 
 void KeyCounts::Remove(std::string_view key, int64_t revision) {

@@ -64,6 +64,9 @@ class KeyCounts {
 
   // Counts a new key. Returns true if its bucket must be split.
   bool Add(std::string_view key);
+  bool IsTooLarge(const Bucket& bucket) const {
+    return bucket.count > keys_max_ || bucket.count + bucket.gone > 2 * keys_max_;
+  }
   // Records that `key` was deleted at `revision`.
   void Remove(std::string_view key, int64_t revision);
   // Records that all keys of the bucket were deleted. Returns the KeyWeight totals of those keys.

@@ -5,7 +5,9 @@
 
 #include <memory>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_join.h"
 #include "kvsm/disk/cursors.h"
 #include "kvsm/varint.h"
 
@@ -46,29 +48,47 @@ void Rows::Write() {
   while (undo_records_ > 0) WriteOne(UndoName(--undo_records_), {});
 }
 
-void Rows::WriteUndoably() {
-  // Read the old values with an iterator. The rows are often adjacent, for example when they belong to one lease, and
-  // stepping to the next row is then cheaper than a point lookup.
-  const std::unique_ptr<rocksdb::Iterator> next = database_.files_->Iterate(
-      database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr, /*may_wait=*/true, kSkippedMax);
+void Rows::WriteUndoably(const Work& work) {
+  std::vector<std::string> places;
+  for (const auto& [name, value] : unwritten_) {
+    if (std::cmp_equal(places.size(), database_.thresholds().rows_per_undo_record)) break;
+    places.push_back(RowPlace(state_, name));
+  }
+  std::vector<std::string> before;
+  const auto describe = [&] {
+    return CacheMisses::Miss{"undo " + absl::StrJoin(places, ""), [database = database_.shared_from_this(),
+                                                                   places](uint64_t) { ReadAll(*database, places); }};
+  };
+  database_.ReadOrMiss(
+      work, [&] { before = ReadAll(database_, places); }, describe);
   std::string undo;
-  for (int i = 0; i < database_.thresholds().rows_per_undo_record && !unwritten_.empty();
-       ++i, unwritten_.erase(unwritten_.begin())) {
-    const auto& [name, value] = *unwritten_.begin();
-    std::string before;
-    const std::string place = RowPlace(state_, name);
-    if (next->Valid()) next->Next();
-    if (next->Valid() && next->key() == place) {
-      before = View(next->value());
-    } else if (const rocksdb::Status got = database_.db_->Get({}, database_.rows_, place, &before); !got.IsNotFound()) {
-      database_.Check(got);
-      if (i % database_.thresholds().rows_per_seek == 0) next->Seek(place);
-    }
-    AppendSized(undo, name);
-    AppendSized(undo, before);
-    WriteOne(name, value);
+  for (const std::string& old_value : before) {
+    const auto row = unwritten_.extract(unwritten_.begin());
+    AppendSized(undo, row.key());
+    AppendSized(undo, old_value);
+    WriteOne(row.key(), row.mapped());
   }
   WriteOne(UndoName(undo_records_++), undo);
+}
+
+// The rows are often adjacent, for example when they belong to one lease, and stepping to the next row is then cheaper
+// than a point lookup.
+std::vector<std::string> Rows::ReadAll(const DiskDatabase& database, const std::vector<std::string>& places) {
+  const std::unique_ptr<rocksdb::Iterator> next = database.files_->Iterate(
+      database.rows_, /*is_point=*/false, /*snapshot=*/nullptr, /*may_wait=*/true, kSkippedMax);
+  std::vector<std::string> values;
+  for (const std::string& place : places) {
+    const bool may_seek = values.size() % static_cast<size_t>(database.thresholds().rows_per_seek) == 0;
+    std::string& value = values.emplace_back();
+    if (next->Valid()) next->Next();
+    if (next->Valid() && next->key() == place) {
+      value = View(next->value());
+    } else if (const rocksdb::Status got = database.db_->Get({}, database.rows_, place, &value); !got.IsNotFound()) {
+      database.Check(got);
+      if (may_seek) next->Seek(place);
+    }
+  }
+  return values;
 }
 
 bool Rows::Undo() {
@@ -101,9 +121,22 @@ void Rows::Drop(std::string_view prefix) {
   dropped_.emplace(prefix, prefix);
 }
 
-void Rows::Reuse(std::string_view name) {
-  const std::string prefix = dropped_.extract(FindDropped(name)).key();
-  Scan(prefix, [this](std::string_view row, std::string_view) { Set(row, {}); });
+void Rows::Reuse(std::string_view name, const Work& work) {
+  const std::string prefix = FindDropped(name)->first;
+  const std::string place = RowPlace(state_, prefix);
+  std::vector<std::string> names;
+  const auto read = [&] {
+    const std::unique_ptr<rocksdb::Iterator> files =
+        database_.Iterate(database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr);
+    for (files->Seek(place); files->Valid() && View(files->key()).starts_with(place); files->Next()) {
+      names.emplace_back(View(files->key()).substr(place.size() - prefix.size()));
+    }
+    database_.Check(files->status());
+  };
+  // The load goes on from the last row that has been found.
+  database_.ReadOrMiss(work, read, [&] { return MissAt(names.empty() ? place : RowPlace(state_, names.back())); });
+  dropped_.erase(prefix);
+  for (const std::string& row : names) Set(row, {});
   Set(std::string(kDroppedRow) + prefix, {});
 }
 

@@ -15,6 +15,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kvsm/disk/database.h"
 #include "kvsm/engine.h"
@@ -37,8 +38,9 @@ class Rows {
   void Write();
   // Moves the first pending rows, in name order and up to `rows_per_undo_record` of them, into a write batch that will
   // reach the database before the commit. It adds an undo record of their old values, which recovery restores if a
-  // crash prevents the commit. Requires: the batch has none of these rows yet.
-  void WriteUndoably();
+  // crash prevents the commit. A miss (kvsm/cache_misses.h) leaves all as it was.
+  // Requires: some rows are pending, and the batch has none of them yet.
+  void WriteUndoably(const Work& work);
   // Adds one row to the batch immediately, without an undo record. The row is written atomically with the key versions
   // in the batch, even if the batch is written before its commit and that commit never happens.
   void WriteOne(std::string_view name, std::string_view value);
@@ -50,8 +52,8 @@ class Rows {
   bool has_dropped() const { return !dropped_.empty(); }
   bool IsDropped(std::string_view name) const { return FindDropped(name) != dropped_.end(); }
   // Removes the rows of the dropped prefix of `name` one by one, so that the prefix can be used again.
-  // Requires: IsDropped(name), and the batch is empty.
-  void Reuse(std::string_view name);
+  // A miss leaves all as it was. Requires: IsDropped(name), and the batch is empty.
+  void Reuse(std::string_view name, const Work& work);
   // Returns true if there are dropped rows, and no change of a row awaits its commit.
   bool can_collect() const { return has_dropped() && unwritten_.empty() && undo_records_ == 0; }
   // Adds the removal of up to `rows_max` dropped rows to the batch. Requires: can_collect(), and the batch is empty.
@@ -63,6 +65,8 @@ class Rows {
   // Maps each dropped prefix to the name at which its collection continues.
   using Dropped = std::map<std::string, std::string, std::less<>>;
 
+  // Returns the value of the row at each of `places`, which ascend. A row that does not exist has an empty value.
+  static std::vector<std::string> ReadAll(const DiskDatabase& database, const std::vector<std::string>& places);
   Dropped::const_iterator FindDropped(std::string_view name) const;
   CacheMisses::Miss MissAt(const std::string& place) const;
 

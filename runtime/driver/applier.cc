@@ -13,6 +13,8 @@
 namespace lockstep::runtime {
 namespace {
 
+constexpr int64_t kFirstRetryMicros = 1000;
+
 // Prefetching is only a hint, so its exceptions are ignored. Apply meets the same fault if there is one.
 std::function<void()> PrefetchWork(StateMachine& machine, std::span<const Command> commands) {
   std::function<void()> work;
@@ -106,12 +108,17 @@ void Applier::ApplyCommands(Index last, std::vector<Payload> payloads) {
   const bool may_wait = calls_.has_thread() || batch->commands.empty();
   std::function<void()> prefetch = may_wait ? nullptr : PrefetchWork(host_.machine, batch->commands);
   if (prefetch == nullptr) return Begin(last, std::move(batch));
-  calls_.RunInBackground(
-      [batch, prefetch = std::move(prefetch)] {
-        RunPrefetch(prefetch);
+  AwaitPrefetch(std::move(prefetch), batch, [this, last, batch] { Begin(last, batch); });
+}
+
+void Applier::AwaitPrefetch(std::function<void()> work, std::shared_ptr<const Batch> batch,
+                            std::function<void()> then) {
+  calls_.RunWatched(
+      [batch = std::move(batch), work = std::move(work)] {
+        RunPrefetch(work);
         return absl::OkStatus();
       },
-      lifetime_.Guard([this, last, batch](const absl::Status&) { Begin(last, batch); }));
+      lifetime_.Guard([then = std::move(then)](const absl::Status&) { then(); }));
 }
 
 void Applier::Begin(Index last, std::shared_ptr<const Batch> batch) {
@@ -186,6 +193,11 @@ void Applier::EndSome(size_t applied) {
   for (size_t i = 0; i < applied; ++i) callbacks_.reply(batch->commands[first + i].index, std::move(replies_[i]));
   if (lifetime_.has_ended()) return;
   if (is_whole() && host_.machine.durable() != nullptr) return Commit();
+  if (applied == 0 && !is_whole()) {
+    // The state machine may have stopped because it would have to wait for its disk.
+    std::function<void()> prefetch = PrefetchWork(host_.machine, std::span(batch->commands).subspan(done_, 1));
+    if (prefetch != nullptr) return AwaitPrefetch(std::move(prefetch), batch, [this] { ApplySome(); });
+  }
   GoOn();
 }
 
@@ -205,7 +217,9 @@ void Applier::Committed(const absl::Status& status) {
   const bool was_full = std::exchange(is_full_, !status.ok());
   if (was_full || is_full_) callbacks_.storage(status);
   if (is_full_) {
-    host_.scheduler.RunAfter(kFullDiskMicros, lifetime_.Guard([this] { Commit(); }));
+    // A disk that is only behind with its writes is often ready again within a millisecond.
+    retry_micros_ = was_full ? std::min(2 * retry_micros_, kFullDiskMicros) : kFirstRetryMicros;
+    host_.scheduler.RunAfter(retry_micros_, lifetime_.Guard([this] { Commit(); }));
     return;
   }
   committing_ = false;

@@ -20,7 +20,7 @@
 
 namespace lockstep::runtime {
 
-// After so long a state machine tries again to write its state to a disk that was full.
+// After at most so long a state machine tries again to write its state to a disk that was full.
 inline constexpr int64_t kFullDiskMicros = 100'000;
 
 class Applier {
@@ -77,6 +77,8 @@ class Applier {
   // cache could stay slower than its leader for ever.
   void ReadAhead();
   void ApplyCommands(Index last, std::vector<Payload> payloads);
+  // Runs the `work` that StateMachine::Prefetch has returned for commands of `batch` on another thread.
+  void AwaitPrefetch(std::function<void()> work, std::shared_ptr<const Batch> batch, std::function<void()> then);
   void Begin(Index last, std::shared_ptr<const Batch> batch);
   void ApplySome();
   void ApplyAll();
@@ -115,6 +117,7 @@ class Applier {
   bool committing_ = false;
   bool is_marked_ = false;  // A commit has written the cluster note since the state was opened or restored.
   bool is_full_ = false;    // So the last Commit said.
+  int64_t retry_micros_ = 0;
 };
 
 }  // namespace lockstep::runtime

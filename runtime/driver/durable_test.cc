@@ -454,6 +454,20 @@ TEST_F(DurableTest, AFormerLeadersCheckpointDoesNotReplaceTheSnapshotThatItInsta
   ExpectAllEqual();
 }
 
+TEST_F(DurableTest, AShortRefusalOfACommitCausesAShortDelay) {
+  may_stall_ = true;
+  Make(1);
+  Put(1);
+  auto& machine = dynamic_cast<StallingMachine&>(cluster->state_machine(1));
+  machine.stall = StallingMachine::Stall::kYes;
+  ASSERT_TRUE(cluster->driver(1).Propose(SharedBytes("a=1"), [](const Answer&) {}).ok());
+  ASSERT_TRUE(cluster->clock().RunUntil([&] { return !cluster->driver(1).storage().ok(); }));
+  cluster->clock().Advance(2000);
+  machine.stall = StallingMachine::Stall::kNo;
+  cluster->clock().Advance(4000);
+  EXPECT_EQ(cluster->driver(1).storage(), absl::OkStatus());
+}
+
 TEST_F(DurableTest, CommandsArePrefetchedBeforeApply) {
   Make(3);
   Put(1);

@@ -28,12 +28,16 @@ class MachineCalls {
 
   // Runs `call` on the state machine's thread, and then `done` on the event loop.
   void Run(const std::function<absl::Status()>& call, const Completion& done) const {
-    if (has_thread_) return RunInBackground(call, stalls_ != nullptr ? stalls_->Watch(done) : done);
+    if (has_thread_) return RunWatched(call, done);
     done(call());
   }
   // Like Run, but always in the background. No other call may be made until this one has completed.
   void RunInBackground(const std::function<absl::Status()>& call, const Completion& done) const {
     background_.RunInBackground(call, done);
+  }
+  // Like RunInBackground, but the call is stalled if it takes too long.
+  void RunWatched(const std::function<absl::Status()>& call, const Completion& done) const {
+    RunInBackground(call, stalls_ != nullptr ? stalls_->Watch(done) : done);
   }
   // Like RunInBackground. On a state machine's own thread, the call is stalled if `has_advanced` stays false too long.
   void RunLong(const std::function<absl::Status()>& call, std::function<bool()> has_advanced,

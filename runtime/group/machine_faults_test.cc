@@ -96,6 +96,28 @@ TEST_F(MachineFaultsTest, ALeaderWhoseApplyHangsReportsItAndHandsOver) {
   EXPECT_EQ(Read(1, "k", ReadLevel::kStale).reply, "w");
 }
 
+TEST_F(MachineFaultsTest, ACommandThatHasPausedIsPrefetchedAgain) {
+  Bootstrap();
+  ProcessOf(1).own.loads_needed = 3;
+  EXPECT_EQ(Put(1), absl::OkStatus());
+  EXPECT_EQ(ProcessOf(1).own.loads_needed, 0);
+}
+
+TEST_F(MachineFaultsTest, ALeaderWhosePrefetchHangsHandsOver) {
+  setup_.is_on_disk = true;
+  Bootstrap();
+  ProcessOf(1).own.loads_needed = 1;
+  ProcessOf(1).machine_thread.Hang();
+  ASSERT_TRUE(At(1).Propose(SharedBytes(std::string("k=v")), [](const Answer&) {}).ok());
+  clock_.Advance(options_.driver.apply_timeout_micros + 2 * kSecond);
+  EXPECT_EQ(ProcessOf(1).stalls, std::vector{true});
+  EXPECT_NE(At(2).state().leader, Id(1));
+  ProcessOf(1).machine_thread.Resume();
+  clock_.Advance(kSecond);
+  EXPECT_EQ(ProcessOf(1).stalls, (std::vector{true, false}));
+  EXPECT_EQ(Read(1, "k", ReadLevel::kStale).reply, "v");
+}
+
 TEST_F(MachineFaultsTest, HandOverPassesOverAMemberThatIsStillApplying) {
   options_.driver.machine_thread = true;
   Bootstrap();

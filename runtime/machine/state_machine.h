@@ -74,6 +74,7 @@ class StateMachine {
 
   // Work for another thread, after which these commands, the next to be applied, need not wait for a disk; null: they
   // need not anyway. It reads, and changes no answer; what else is asked of the machine may come meanwhile.
+  // Whenever ApplySome has returned 0, this is called again with the command at which it has stopped.
   virtual std::function<void()> Prefetch(std::span<const Command> /*commands*/) { return nullptr; }
 
   // Whether a call may take more than some milliseconds. The machine then has a thread of its own, whatever the options

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <thread>
@@ -109,6 +110,7 @@ struct BackgroundWork final : rocksdb::EventListener {
   // If the disk is full, this flush keeps running after the Sync call that started it has returned.
   std::unique_ptr<BackgroundCall> flush;
   std::shared_ptr<BackgroundCall> defragmentation;
+  std::list<BackgroundCall> removals;
   std::unique_ptr<TableScrub> scrub;
 };
 

@@ -139,6 +139,7 @@ StateFiles::~StateFiles() {
   rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/true);
   if (background_->flush != nullptr) background_->flush->Wait();
   if (background_->defragmentation != nullptr) background_->defragmentation->Wait();
+  background_->removals.clear();
   for (rocksdb::ColumnFamilyHandle* const family : families_) {
     db_->DestroyColumnFamilyHandle(family).PermitUncheckedError();
   }
@@ -288,6 +289,15 @@ void StateFiles::RemoveStates(StateNumber first, StateNumber last) {
   WriteToMemory(batch).PermitUncheckedError();
 }
 
+void StateFiles::DiscardState(StateNumber state) {
+  if (options_.memory != nullptr) return RemoveStates(state, state + 1);
+  background_->removals.remove_if([](const BackgroundCall& removal) { return removal.is_done(); });
+  background_->removals.emplace_back(options_.environment, [this, state] {
+    RemoveStates(state, state + 1);
+    return rocksdb::Status::OK();
+  });
+}
+
 void StateFiles::DropAtNextSync(RowRange range) {
   const std::lock_guard lock(droppable_mutex_);
   droppable_ = std::move(range);
@@ -351,10 +361,11 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint
   Accept();
   std::unique_ptr<StateFiles> next(new StateFiles(options_, named_, folder_number_ + 1));
   if (const rocksdb::Status made = MakeStateDirectory(env(), next->folder_, files); !made.ok()) return ToStatus(made);
-  // From here on, a restart uses the new database, even if opening it fails now. Free the old database's cache to make
-  // room for the new database's cache.
+  // From here on, a restart uses the new database, even if opening it fails now. The old database's cache makes room
+  // for the new one's. Its last readers keep enough of it to load their blocks on another thread.
+  constexpr uint64_t kReplacedCacheBytes = 4 << 20;
   is_replaced_ = true;
-  blocks_->SetCapacity(0);
+  SetCacheBytes(std::min(cache_bytes(), kReplacedCacheBytes));
   absl::Status status = next->OpenFiles(/*exists=*/true);
   if (status.ok()) status = next->OpenStates();
   if (!status.ok()) return status;
@@ -365,6 +376,8 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint
 void StateFiles::SetCacheBytes(uint64_t bytes) const { blocks_->SetCapacity(bytes); }
 
 uint64_t StateFiles::cache_bytes() const { return blocks_->GetCapacity(); }
+
+uint64_t StateFiles::tables_version() const { return SumOf(rocksdb::DB::Properties::kCurrentSuperVersionNumber); }
 
 StateFigures StateFiles::figures() const {
   StateFigures figures;

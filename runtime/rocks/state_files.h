@@ -180,6 +180,8 @@ class StateFiles final {
   // Removes the copies of the state machine's data (states) numbered from `first` up to, but not including, `last`.
   // Thread-safe. Destructors call this, so it ignores errors: the next start removes what is left.
   void RemoveStates(StateNumber first, StateNumber last);
+  // Removes one state on another thread, because dropping its files takes a sync.
+  void DiscardState(StateNumber state);
   // A RowRange is the rows of `family` from `begin` up to, but not including, `end`.
   struct RowRange {
     rocksdb::ColumnFamilyHandle* family = nullptr;
@@ -218,6 +220,8 @@ class StateFiles final {
   // Changes the size of the cache of blocks, which the write buffers share.
   void SetCacheBytes(uint64_t bytes) const;
   uint64_t cache_bytes() const;
+  // Returns a number that rises whenever a flush or a compaction has changed the set of tables.
+  uint64_t tables_version() const;
 
  private:
   // `options.environment` must not be null.

@@ -21,11 +21,12 @@ class ApplyStall {
   explicit ApplyStall(int64_t patience_micros) : patience_micros_(patience_micros) {}
 
   // Call this from a timer that was set for `interval_micros`. Counting intervals keeps a pause of the whole process
-  // from passing for a stall. `is_applying` is true while the state machine works through a long command.
-  void Poll(const Consensus& node, int64_t interval_micros, bool is_applying) {
+  // from passing for a stall. `slices` rises while the state machine works through a long command.
+  void Poll(const Consensus& node, int64_t interval_micros, uint64_t slices) {
     const State& state = node.state();
     const Headway headway = node.headway();
-    const bool has_moved = std::exchange(applied_index_, headway.applied_index) != headway.applied_index || is_applying;
+    const std::pair position(headway.applied_index, slices);
+    const bool has_moved = std::exchange(position_, position) != position;
     idle_micros_ = has_moved ? 0 : std::min(idle_micros_ + interval_micros, headway.apply_delay_micros);
     const NodeSet& voters = state.configuration().voters;
     const bool has_others = voters.size() > (voters.contains(state.id) ? 1U : 0U);
@@ -39,7 +40,7 @@ class ApplyStall {
 
  private:
   const int64_t patience_micros_;
-  Index applied_index_ = 0;
+  std::pair<Index, uint64_t> position_;  // Holds the applied index and the slices at the last poll.
   int64_t idle_micros_ = 0;
   bool is_stalled_ = false;
 };

@@ -19,11 +19,11 @@ class BusyFollower final : public Consensus {
     state_.log = Founding({.voters = {{1}, {2}, {3}}}).log;
   }
 
-  // Lets the patience pass, during which the state machine applies `entries` more.
-  bool IsStalledAfterApplying(Index entries) {
+  // Lets the patience pass, during which the state machine applies `entries` more, and `slices` of a long command.
+  bool IsStalledAfterApplying(Index entries, uint64_t slices = 0) {
     headway_.apply_delay_micros += kPatienceMicros;
     headway_.applied_index += entries;
-    stall_.Poll(*this, kPatienceMicros, /*is_applying=*/false);
+    stall_.Poll(*this, kPatienceMicros, slices_ += slices);
     return stall_.is_stalled();
   }
 
@@ -39,6 +39,7 @@ class BusyFollower final : public Consensus {
 
   State state_;
   Headway headway_;
+  uint64_t slices_ = 0;
   ApplyStall stall_{kPatienceMicros};
 };
 
@@ -48,6 +49,13 @@ TEST(ApplyStallTest, ProgressWithinAPageOfEntriesIsNoStall) {
   EXPECT_FALSE(node.IsStalledAfterApplying(1));
   EXPECT_TRUE(node.IsStalledAfterApplying(0));
   EXPECT_FALSE(node.IsStalledAfterApplying(1));
+}
+
+TEST(ApplyStallTest, ALongCommandIsAStallOnlyIfItStandsStill) {
+  BusyFollower node;
+  EXPECT_FALSE(node.IsStalledAfterApplying(0, 1));
+  EXPECT_FALSE(node.IsStalledAfterApplying(0, 1));
+  EXPECT_TRUE(node.IsStalledAfterApplying(0, 0));
 }
 
 }  // namespace

@@ -154,7 +154,7 @@ void ZooKeeperPort::WarnIfRecovering() {
 void ZooKeeperPort::PollStall() {
   const int64_t interval_micros = member_.settings.election_timeout_micros / kStallPollsPerElectionTimeout;
   stall_timer_.Set(interval_micros, [this] { PollStall(); });
-  stall_.Poll(member_.node, interval_micros, member_.machine.state()->is_applying());
+  stall_.Poll(member_.node, interval_micros, member_.machine.pauses());
 }
 
 void ZooKeeperPort::WarnIfHalfProtected() {

@@ -49,6 +49,15 @@ bool AddsUserOrRole(const Command& command) {
          (change.has_add_user() || change.has_add_role());
 }
 
+// Returns work that runs `first` and then `second`, each of which may be null. It is null if both are.
+std::function<void()> Chain(std::function<void()> first, std::function<void()> second) {
+  if (first == nullptr || second == nullptr) return first == nullptr ? std::move(second) : std::move(first);
+  return [first = std::move(first), second = std::move(second)] {
+    first();
+    second();
+  };
+}
+
 }  // namespace
 
 KvMachine::KvMachine(std::shared_ptr<kvsm::Storage> storage)
@@ -100,18 +109,21 @@ void KvMachine::EnforceHistoryLimit() {
 size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) {
   OnRestored();  // A machine around this one may not have passed it on.
   kvsm::Machine& machine = *state();
+  // If a load is still wanted although the last call has applied nothing, the caller does not use Prefetch.
+  if (const std::function<void()> load = std::exchange(is_stuck_, false) ? misses_.TakeLoad() : nullptr) load();
   const kvsm::Slice slice(machine.work());
   const uint64_t begun = machine.work().done();
   size_t applied = 0;
-  for (; applied < commands.size() && !slice.is_over(); ++applied) {
+  for (; applied < commands.size() && !slice.is_over() && !misses_.needs_load(); ++applied) {
     if (applied % kExpected == 0 && machine.is_in_memory()) ExpectKeys(machine, commands.subspan(applied));
     const std::string_view command = commands[applied].bytes;
     if (HaltsAt(commands[applied])) break;
     const kvsm::CommandKind kind = kvsm::PlainKind(static_cast<kvsm::CommandKind>(command.empty() ? 0 : command[0]));
     if (kind == kvsm::CommandKind::kCompact && compacting_ && !machine.is_applying()) compacting_();
     machine.SetReplyLimit(reply_limit_ ? reply_limit_(commands[applied]) : SIZE_MAX);
-    if (machine.ApplySome(command, slice, replies.emplace_back())) {
+    if (ApplyFromCache(command, slice, replies.emplace_back())) {
       replies.pop_back();
+      ++pauses_;
       break;
     }
     if (replied_) replied_(commands[applied], replies.back());
@@ -123,8 +135,11 @@ size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::
     machine.Collect(std::min(kCollectedPerBatch, machine.work().slice()));
   } else if (const uint64_t units = machine.work().done() - begun; applied > 0 && units > kUnitsOfFewKeys) {
     // On disk a version takes as long to forget as to write: the collector keeps pace with the commands, no more.
+    const kvsm::CacheMisses::Scope scope(machine.work(), &misses_);
     machine.CollectWithCommands(std::min(units, machine.work().slice()));
   }
+  if (applied > 0) misses_.OnAdvanced();
+  is_stuck_ = applied == 0;
   // What waits for the disk goes with the next turn.
   if (!storage_->is_persistent()) machine.EndTurn().IgnoreError();
   if (!old_.empty()) EndOld();
@@ -132,15 +147,19 @@ size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::
   return applied;
 }
 
+// The callbacks of ApplySome stay outside the scope, because their reads are not the command's.
+bool KvMachine::ApplyFromCache(std::string_view command, const kvsm::Slice& slice, std::string& reply) {
+  const kvsm::CacheMisses::Scope scope(state_->work(), state_->is_in_memory() ? nullptr : &misses_);
+  return state_->ApplySome(command, slice, reply);
+}
+
 std::function<void()> KvMachine::Prefetch(std::span<const Command> commands) {
   OnRestored();
-  std::function<void()> read = PrefetchKeys(commands);
-  if (before_users_ == nullptr || state()->auth().was_used() || std::ranges::none_of(commands, AddsUserOrRole))
-    return read;
-  return [before_users = before_users_, read = std::move(read)] {
-    before_users();
-    if (read != nullptr) read();
-  };
+  std::function<void()> load = misses_.TakeLoad();
+  if (is_stuck_) return load;
+  const bool is_first_user =
+      before_users_ != nullptr && !state()->auth().was_used() && std::ranges::any_of(commands, AddsUserOrRole);
+  return Chain(is_first_user ? before_users_ : nullptr, Chain(std::move(load), PrefetchKeys(commands)));
 }
 
 std::function<void()> KvMachine::PrefetchKeys(std::span<const Command> commands) {
@@ -212,6 +231,7 @@ void KvMachine::OnRestored() {
   if (restored_ == nullptr) return;
   if (restored_storage_ != nullptr) retired_.Add(std::exchange(storage_, std::move(restored_storage_)));
   restored_->work().GoOnFrom(state_->work());
+  misses_ = {};
   restored_->SetZnodeObserver(znode_observer_);
   old_.push_back(std::exchange(state_, std::exchange(restored_, nullptr)));
   ++restores_;

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "kvsm/cache_misses.h"
 #include "kvsm/machine.h"
 #include "kvsm/storage.h"
 #include "runtime/machine/durable_machine.h"
@@ -39,6 +40,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   const kvsm::Storage& storage() const { return *storage_; }
   // Returns how often OnRestored has been called. Callers compare this count to detect that state() was replaced.
   uint64_t restores() const { return restores_; }
+  // Returns how often ApplySome has stopped within a command. It rises while a long command advances.
+  uint64_t pauses() const { return pauses_; }
 
   // Returns the size of the keys and their history. It is never zero, because etcd's tools divide by it.
   int64_t used_bytes() const { return std::max(state_->bytes(), kvsm::BytesOf({})); }
@@ -104,6 +107,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   absl::StatusOr<LogPosition> Find(kvsm::Storage& storage, std::vector<Note>& notes);
   static absl::Status Keep(kvsm::Machine& machine, LogPosition last, std::span<const Note> notes);
 
+  // Works like kvsm::Machine::ApplySome, but also stops where the command would wait for the disk.
+  bool ApplyFromCache(std::string_view command, const kvsm::Slice& slice, std::string& reply);
   std::function<void()> PrefetchKeys(std::span<const Command> commands);
   // Keeps `machine` for the next call of OnRestored.
   void SetRestored(std::unique_ptr<kvsm::Machine> machine);
@@ -126,6 +131,9 @@ class KvMachine final : public StateMachine, private DurableMachine {
   znodes::Observer* znode_observer_ = nullptr;
   std::function<void()> replaced_;
   bool is_halted_ = false;
+  kvsm::CacheMisses misses_;
+  bool is_stuck_ = false;  // The last call of ApplySome has ended no command.
+  uint64_t pauses_ = 0;
   int64_t history_limit_ = 0;
   std::function<size_t(const Command&)> reply_limit_;
   std::function<bool(std::string_view)> wants_previous_;

@@ -89,8 +89,14 @@ class ThrowingMachine final : public ForwardingMachine {
     }
   }
   size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override {
+    has_missed_ = loads_needed > 0;
+    if (has_missed_) return 0;
     Apply(commands, replies);
     return commands.size();
+  }
+  std::function<void()> Prefetch(std::span<const Command>) override {
+    if (!has_missed_) return nullptr;
+    return [this] { --loads_needed; };
   }
   absl::StatusOr<std::string> Lookup(std::string_view query) override {
     if (query == "throw") throw std::out_of_range("no such queue");
@@ -103,6 +109,10 @@ class ThrowingMachine final : public ForwardingMachine {
 
   std::map<Index, Applied> applied;
   bool throws_in_freeze = false;
+  int loads_needed = 0;  // ApplySome applies nothing until the work of Prefetch has run this often.
+
+ private:
+  bool has_missed_ = false;
 };
 
 // MachineSetup determines which state machine a node gets the next time that it starts.

@@ -44,7 +44,7 @@ void Dismissal::PollLater() {
   const int64_t interval = context_.options.poll_micros() / 2 + 1;
   timer_.Set(interval, [this, interval] {
     for (Line* const line : {&renewals_, &others_}) {
-      if (context_.consensus != nullptr) line->stall.Poll(*context_.consensus, interval, context_.keys().is_applying());
+      if (context_.consensus != nullptr) line->stall.Poll(*context_.consensus, interval, context_.machine.pauses());
       if (!line->stall.is_stalled()) continue;
       // A new call may stay for a while. A client that knows no other member then renews its leases through this one,
       // and does not retry in a tight loop. etcd's clients would not resume a watch that ended with kNoLeader.

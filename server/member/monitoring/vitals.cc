@@ -31,7 +31,7 @@ void Vitals::Poll() {
   host_->OnLoopRuns();
   from_.node_monitor.latency().Poll(now, node.state());
   calls_.Poll(now, node.state());
-  stall_.Poll(node, from_.node_monitor.latency().poll_micros(), from_.machine.state()->is_applying());
+  stall_.Poll(node, from_.node_monitor.latency().poll_micros(), from_.machine.pauses());
   if (recorded_names_.empty()) RecordNames(now);
   if (now - period_begun_micros_ >= unit_micros_) EndPeriod(now);
   if (Recorder* const recorder = from_.node.recorder()) {
