@@ -19,6 +19,8 @@ constexpr int64_t kMemoryOfDelays = 66;
 constexpr int64_t kCountedDelayMax = 10;
 // A member replaces a connection that has been silent for this long.
 constexpr int64_t kSilenceOfConnections = 4;
+// RocksDB pauses for this long after a compaction has failed, whatever the run's timeouts are.
+constexpr int64_t kCompactionPauseMicros = 1'000'000;
 // These count bursts that outlast the timeout.
 constexpr int64_t kBurstsToAdapt = 30;
 constexpr int64_t kBurstsOnceAdapted = 10;
@@ -338,6 +340,9 @@ std::string Disturbances::FindLag() {
 }
 
 void Disturbances::AwaitRecovery() {
+  const bool may_pause = disturbance_.micros != 0 && disturbance_.trigger == Fault::kDiskFull &&
+                         world_.scenario.disk_engine && timeout_micros_ * kAftermath < kCompactionPauseMicros;
+  if (Take(world_, Excuse::kCompactionPause, may_pause)) Wait(kCompactionPauseMicros);
   const int64_t start = world_.now;
   const bool has_struck = disturbance_.micros != 0;
   int64_t deadline = start + (is_predicted_ ? kPredictedRecovery * disturbance_.timeout_micros_max

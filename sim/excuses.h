@@ -31,6 +31,9 @@ enum class Excuse : uint8_t {
   kSecondHistory,
   kMemberQuit,
   kRunningClock,
+  kTinyCache,
+  kForceRepeated,
+  kCompactionPause,
 };
 
 inline constexpr auto kExcuseNames = std::to_array<const char*>({
@@ -40,9 +43,10 @@ inline constexpr auto kExcuseNames = std::to_array<const char*>({
     "outdated server is upgraded",        "lease outlives deposed leaders",  "call waits for slow readers",
     "expiry waits for a transfer",        "failure is an injected error",    "restart during a flood",
     "operator destroyed a write",         "operator began a second history", "program quit during a procedure",
-    "suspend leaves a clock running",
+    "suspend leaves a clock running",     "loop reads past a tiny cache",    "operator left the forced flag on",
+    "RocksDB pauses after a full disk",
 });
-static_assert(kExcuseNames.size() == static_cast<size_t>(Excuse::kRunningClock) + 1);
+static_assert(kExcuseNames.size() == static_cast<size_t>(Excuse::kCompactionPause) + 1);
 
 // Counts `excuse` if it `applies`, and returns `applies`.
 inline bool Take(World& world, Excuse excuse, bool applies = true) {

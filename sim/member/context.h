@@ -40,6 +40,7 @@ struct ClusterRecord {
   int64_t inherited_zxid = 0;
   std::shared_ptr<const znodes::model::Model> imported_znodes;
   bool import_lacks_writes = false;
+  int forced_starts = 0;  // Counts the starts of its members with --force-new-cluster.
 
   History history{0};
   int64_t newest_revision = 0;                // Holds the highest revision that a client has seen.

@@ -163,6 +163,7 @@ void Host::RunServer() {
   context_.Log(number_, absl::StrCat("lockstepd --storage-engine=", line_.uses_disk_engine ? "disk" : "memory",
                                      line_.forces_new_cluster ? " --force-new-cluster" : "",
                                      line_.is_old_release ? " (old release)" : ""));
+  if (line_.forces_new_cluster) ++cluster_->forced_starts;
   runtime::MemberServer::Callbacks callbacks;
   callbacks.started = [this](const absl::Status& status) {
     if (!process_->is_dead()) status.ok() ? OnStarted() : OnFailure(status);
@@ -196,9 +197,8 @@ void Host::OnStarted() {
   if (is_forcing_ || !settings.keeps_on_disk) mistakes_.ForgetTables();
   if (std::exchange(is_forcing_, false)) {
     context_.Reach(Goal::kForced);
-    // Operators sometimes forget to remove --force-new-cluster afterwards. With znodes, each restart would then end
-    // all sessions, which the ledger cannot express. tests/storage/znodes_test.py has that case.
-    line_.forces_new_cluster = world_.choices.Below(2) != 0 && context_.tuning.zookeeper_servers == 0;
+    // Operators sometimes forget to remove --force-new-cluster afterwards.
+    line_.forces_new_cluster = world_.choices.Below(2) != 0;
   }
   was_started_with_force_ = settings.forces_new_cluster;
   if (std::exchange(used_disk_engine_, settings.keeps_on_disk) == !settings.keeps_on_disk) {
@@ -222,7 +222,6 @@ void Host::OnReady() {
     return Fail("ForgetfulMemberRefused", "a member whose directory lacks what it had acknowledged is ready");
   }
   is_ready_ = was_ready_ = true;
-  first_store_ = store();
   const runtime::ZooKeeperPort* const port = server()->daemon()->zookeeper();
   if (port == nullptr || state()->leader == kNoNode) return;
   const zookeeper::ReplicaStatus status = port->status();
@@ -274,10 +273,9 @@ void Host::RunNextTask() {
   if (process()->TakeHasWaited() && was_serving && !is_exiting_ && world_.checks.properties) {
     Fail("LoopNeverWaits", "the event loop waits for a sync, so a hung disk would stop its heartbeats");
   }
-  // The readers of a store that a snapshot has replaced have lost their cache.
-  const bool has_cache = was_serving && store() == first_store_.lock();
-  if (process()->TakeHasReadTable() && has_cache && !is_exiting_ && world_.checks.properties) {
-    Fail("LoopNeverWaits", "the event loop reads a table outside a command, so a hung disk would stop its heartbeats");
+  if (process()->TakeHasReadTable() && was_serving && !is_exiting_ && world_.checks.properties &&
+      !Take(world_, Excuse::kTinyCache, process()->has_tiny_caches())) {
+    Fail("LoopNeverWaits", "the event loop reads a table, so a hung disk would stop its heartbeats");
   }
   Observe();
   if (context_.has_fault(Fault::kVersionChange)) CheckVersion();

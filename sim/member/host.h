@@ -163,7 +163,6 @@ class Host final : public Supervisor {
   int64_t stable_zxid_ = 0;
 
   // These fields describe the current process.
-  std::weak_ptr<kvsm::Machine> first_store_;  // The process has become ready with this store.
   std::unique_ptr<Program> program_;
   bool is_ready_ = false;
   bool is_stopping_ = false;

@@ -12,6 +12,7 @@
 #include "sim/member/simulated_node.h"
 #include "sim/process/directories.h"
 #include "sim/rocks/disk_engine_options.h"
+#include "sim/rocks/simulated_environment.h"
 #include "sim/server_disk.h"
 
 namespace lockstep::sim::member {
@@ -19,7 +20,6 @@ namespace {
 
 // A start may have to finish a restore and force a new cluster. At 100 ms each, this many syncs take 15 seconds.
 constexpr int kStartupSyncsMax = 150;
-constexpr int kFewOpenFiles = 20;
 
 // Returns an Ed25519 key in PKCS #8, whose signatures are deterministic. Its text also serves as an HMAC secret.
 std::string JwtKey() {
@@ -184,6 +184,12 @@ runtime::HttpResponse Process::ServeRecordingPage(const std::string& /*directory
   return {.status = 404, .body = "the simulator does not serve recordings\n"};
 }
 
+bool Process::has_tiny_caches() {
+  const kvsm::DiskOptions& options = engine_options();
+  return options.thresholds.block_cache_bytes != options.cache_bytes ||
+         options.environment->open_files_max() <= kFewOpenFiles;
+}
+
 const kvsm::DiskOptions& Process::engine_options() {
   if (!engine_options_.has_value()) {
     const auto kill = [this] {
@@ -191,10 +197,7 @@ const kvsm::DiskOptions& Process::engine_options() {
       *has_engine_ended_ = true;
     };
     const auto on_table_read = [this] {
-      // Some engines may keep no block, or only a few tables open.
-      const bool has_cache = engine_options_->thresholds.block_cache_bytes == engine_options_->cache_bytes &&
-                             engine_options_->environment->open_files_max() > kFewOpenFiles;
-      has_read_table_ = has_read_table_ || (has_cache && !is_in_executor_ && !runtime::IsInBackgroundWork());
+      has_read_table_ = has_read_table_ || (!is_in_executor_ && !runtime::IsInBackgroundWork());
     };
     const auto has_ended = [ended = has_engine_ended_] { return *ended; };
     const ServerDisk disk{*disk_, *this, tasks_, id_, has_ended, kill, on_table_read};

@@ -33,13 +33,10 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   void CheckStartupSyncs();
   EntryTimer& entries() { return entries_; }
   bool has_failed_stat() const { return has_failed_stat_; }
-  // Returns true if the event loop has read a table of the disk engine since the last call, although that has a cache,
-  // and has applied no command. A command may wait for the disk, which has just stored it.
-  bool TakeHasReadTable() {
-    const bool has_applied = std::exchange(has_applied_, false);
-    return std::exchange(has_read_table_, false) && !has_applied;
-  }
-  void OnCommandApplied() { has_applied_ = true; }
+  // Returns true if the event loop has read a table of the disk engine since the last call.
+  bool TakeHasReadTable() { return std::exchange(has_read_table_, false); }
+  // Returns true if the disk engine may keep no block, or only a few tables open.
+  bool has_tiny_caches();
   void SetInstallingSnapshot(bool is_installing) { is_installing_snapshot_ = is_installing; }
   void SetLeading(bool is_leading) { is_leading_ = is_leading; }
   bool is_leading() const { return is_leading_; }
@@ -96,7 +93,6 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   bool is_installing_snapshot_ = false;
   bool has_failed_stat_ = false;
   bool has_read_table_ = false;
-  bool has_applied_ = false;
   bool is_in_executor_ = false;
   uint64_t replacements_until_death_ = 0;  // This countdown and the next are each disabled while they are 0.
   uint64_t stats_until_failure_ = 0;

@@ -79,7 +79,6 @@ class ApplyTap final : public runtime::ForwardingMachine {
   size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     Observe(commands);
     const size_t count = inner_.ApplySome(commands, replies);
-    process_.OnCommandApplied();
     for (size_t i = 0; context_.after_apply != nullptr && i < count; ++i)
       context_.after_apply(commands[i].bytes, replies[replies.size() - count + i]);
     return count;

@@ -93,7 +93,7 @@ class SimulatedEnv final : public rocksdb::EnvWrapper {
 class SimulatedEnvironment final : public runtime::StorageEnvironment {
  public:
   explicit SimulatedEnvironment(const ServerDisk& disk)
-      : open_files_max_(disk.process_id % 8 == 3 ? 20 : 1000),
+      : open_files_max_(disk.process_id % 8 == 3 ? kFewOpenFiles : 1000),
         threads_(std::make_shared<SimulatedThreads>(disk)),
         clock_(std::make_shared<SimulatedClock>(threads_)),
         env_(MakeSimulatedFileSystem(threads_), threads_, clock_) {}

@@ -11,6 +11,9 @@
 
 namespace lockstep::sim {
 
+// Some processes may keep only this many files open.
+inline constexpr int kFewOpenFiles = 20;
+
 // Returns the files, threads and clock of one simulated process. All databases of the process share the result.
 std::shared_ptr<runtime::StorageEnvironment> MakeSimulatedEnvironment(const ServerDisk& disk);
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/recovered_sessions.h"
 #include "sim/zookeeper/evidence.h"
 
 namespace lockstep::sim::zk {
@@ -103,7 +104,9 @@ void Judge::OnConnectResponse(const Handshake& response) {
   }
   if (response.is_read_only) return OnReadOnlyGranted();
   if (reports_expiry) {
-    const bool is_open = ledger_.tree().sessions().contains(handshake_.session);
+    // The stand-in of a recovery belongs to no client.
+    const bool is_open =
+        ledger_.tree().sessions().contains(handshake_.session) && handshake_.session != znodes::kStandIn.id;
     if (is_new || (is_open && session->password == handshake_.password)) {
       return Fail("SessionIdentity", "the server reports the expiry of a session that has not ended");
     }

@@ -15,6 +15,7 @@
 #include "kvsm/znodes/jute.h"
 #include "kvsm/znodes/recovered_sessions.h"
 #include "kvsm/znodes/state.h"
+#include "sim/excuses.h"
 #include "sim/zookeeper/evidence.h"
 #include "sim/zookeeper/tree_comparison.h"
 #include "sim/zookeeper/wire.h"
@@ -307,6 +308,10 @@ void Ledger::OnSessionEnded(SessionId id) {
   context_.Reach(batch_.has_value() ? Goal::kSessionExpiredByOwner : Goal::kSessionExpiredByLog);
   Session& session = sessions_[id];
   session.expired_micros = context_.world.now;
+  const bool is_recovery = batch_.has_value() && batch_->owner == znodes::kRecoveryOwner && !session.is_former;
+  session.is_forced_out = Take(context_.world, Excuse::kForceRepeated, is_recovery && is_force_repeated_);
+  session.had_nodes =
+      std::ranges::any_of(tree().nodes(), [id](const auto& node) { return node.second.stat.ephemeral_owner == id; });
   CheckKept(id, session);
   AddVersion(new_zxid, [id](Model& model, const Moment& moment) { return model.EndSession(id, moment); });
   if (!versions_.rbegin()->second.events.empty()) context_.Reach(Goal::kEphemeralExpired);
@@ -328,6 +333,12 @@ void Ledger::Rely(SessionId id, int64_t until_micros) {
 
 void Ledger::CheckKept(SessionId id, const Session& session) {
   if (!session.expired_micros.has_value() || *session.expired_micros >= session.relied_on_until_micros) return;
+  if (session.is_forced_out) {
+    if (!session.had_nodes) return;
+    has_inherited_znodes_ = true;
+    former_locks_until_micros_ = std::max(former_locks_until_micros_, session.relied_on_until_micros);
+    return;
+  }
   Fail("SessionKept", absl::StrCat("session ", absl::Hex(id), " expired at ", *session.expired_micros,
                                    " us, but the timeout of a request that was answered lasts until ",
                                    session.relied_on_until_micros, " us"));

@@ -63,6 +63,10 @@ class Ledger final : private znodes::Observer {
     std::optional<int64_t> expired_micros;
     int64_t opens = 0;       // Counts the connections that have opened or resumed the session.
     bool is_former = false;  // The session was open when --force-new-cluster created this cluster.
+    // A repeated --force-new-cluster has ended the session, whatever its client relied on. If `had_nodes`, no lock may
+    // be granted until that reliance has ended.
+    bool is_forced_out = false;
+    bool had_nodes = false;
   };
 
   // `context` outlives the ledger.
@@ -92,6 +96,8 @@ class Ledger final : private znodes::Observer {
   // Returns when the member on `server` last applied a command or had its leader confirmed. Requires: it has.
   int64_t confirmed_micros(uint32_t server) const { return confirmed_micros_.at(server); }
   void NoteConfirmation(uint32_t server) { confirmed_micros_[server] = context_.world.now; }
+  // Records that the operator has restarted a member without removing --force-new-cluster.
+  void NoteRepeatedForce() { is_force_repeated_ = true; }
   // Checks that `replica` of the member on `server` has the model's znodes. Requires: the replica has applied the log
   // up to the command at `next_index`, which Follow has seen, or the whole log if `next_index` is 0.
   void CheckReplica(uint32_t server, const kvsm::Machine& replica, Index next_index) const;
@@ -179,6 +185,7 @@ class Ledger final : private znodes::Observer {
   int64_t former_locks_until_micros_ = 0;
   // If this is false, the cluster has inherited no sign that ZooKeeper's clients exist, and promises them nothing.
   bool has_inherited_znodes_ = false;
+  bool is_force_repeated_ = false;
   std::map<znodes::SessionId, int64_t> reported_micros_;
   std::map<znodes::Zxid, Version> versions_;
   std::map<Index, znodes::Zxid> zxids_before_;  // Maps each command's log index to the zxid before that command.

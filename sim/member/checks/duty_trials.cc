@@ -181,7 +181,7 @@ void TryDivergence(Trial& trial) {
     std::string reply;
     kvsm::AddAsker(kvsm::Asker::Member(), kind, body);
     host.store()->Apply(kvsm::EncodeCommand(kind, 0, body), reply);
-    host.process()->OnCommandApplied();
+    host.process()->TakeHasReadTable();
   });
   etcdserverpb::PutResponse response;
   trial.Await("Put should be refused because a member's state differs", 8 * kSecondMicros,

@@ -218,6 +218,7 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
       ledger.Inherit(store, heir->parent == nullptr ? nullptr : &LedgerOf(*heir->parent));
     }
   }
+  if (cluster.forced_starts > 1) ledger.NoteRepeatedForce();
   for (const runtime::Command& command : commands) {
     ledger.Follow(host.number(), command);
     if (cluster.parent != nullptr || command.index <= first_log_end_) continue;

@@ -408,7 +408,26 @@ void Operator::ForceNewCluster() {
                                                                       : nullptr);
   Settle();
   Host* const successor = context_.Pick(former);
-  if (successor != survivor) Add(*successor);
+  procedure_.Do([this, survivor, successor] {
+    const bool has_sessions = HasZooKeeperPort(context_, survivor->number(), survivor->command_line());
+    if (has_sessions && survivor->command_line().forces_new_cluster && world_.choices.Below(4) != 0) {
+      return RepeatForcedStart(*survivor);
+    }
+    if (successor != survivor) Add(*successor);
+  });
+}
+
+void Operator::RepeatForcedStart(Host& survivor) {
+  AddObserver();
+  procedure_.Do([this, &survivor] {
+    // Clients get locks again once the longest session timeout has passed.
+    const int64_t timeout_micros = int64_t{context_.tuning.zookeeper.session_timeout_millis_max} * 1000;
+    procedure_.Sleep(timeout_micros + world_.choices.Between(1'000'000, 4'000'000));
+    procedure_.Do([&survivor] { survivor.Stop(); });
+    procedure_.Await("the member is ready again", [this, &survivor] {
+      return !fleet_.IsMember(survivor) || (survivor.is_listening() && survivor.is_ready());
+    });
+  });
 }
 
 }  // namespace lockstep::sim::member

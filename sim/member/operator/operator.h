@@ -77,6 +77,8 @@ class Operator {
   void Add(Host& host, bool as_observer = false);
   // Adds an observer if there is room for one, and returns true if so.
   bool AddObserver();
+  // Restarts the only voter, which still has --force-new-cluster, once clients use its cluster.
+  void RepeatForcedStart(Host& survivor);
   // Runs `member add`.
   void Announce(const std::string& peer_url, bool as_learner);
   void Remove(NodeId node);
