@@ -12,6 +12,9 @@ namespace {
 // A short range should read little that it does not need.
 constexpr uint64_t kFirstLoadUnits = 32;
 constexpr size_t kMissedPlacesMax = 64;
+// A load may be in vain although the cache works. What it has read ahead can displace its first blocks, and after a
+// write the repeated read can take another way through the tables.
+constexpr int kVainLoadsMax = 4;
 
 }  // namespace
 
@@ -19,7 +22,10 @@ CacheMisses::Scope::Scope(Work& work, CacheMisses* misses) : work_(work), outer_
   work_.SetMisses(misses);
 }
 
-CacheMisses::Scope::~Scope() { work_.SetMisses(outer_); }
+CacheMisses::Scope::~Scope() {
+  if (work_.misses() != nullptr) work_.misses()->taken_ = nullptr;
+  work_.SetMisses(outer_);
+}
 
 bool CacheMisses::Attempt(const Work& work, absl::FunctionRef<void()> read) {
   if (work.misses() != nullptr && !IsAttempting(work)) {
@@ -44,11 +50,10 @@ void CacheMisses::Request(const Work& work, Load load) {
   work.misses()->loads_.push_back(std::move(load));
 }
 
-// One load may be in vain although the cache works, because what it has read ahead can displace its first blocks.
 bool CacheMisses::IsFutile(const std::string& place) {
   const size_t hash = std::hash<std::string>()(place);
   const auto loads = std::ranges::count(places_, hash);
-  if (loads == 2) return true;
+  if (loads == kVainLoadsMax) return true;
   may_read_ahead_ = loads == 0;
   if (places_.size() == kMissedPlacesMax) places_.erase(places_.begin());
   places_.push_back(hash);
@@ -58,8 +63,9 @@ bool CacheMisses::IsFutile(const std::string& place) {
 std::function<void()> CacheMisses::TakeLoad() {
   if (loads_.empty()) return nullptr;
   units_ = std::exchange(may_read_ahead_, true) ? std::clamp(2 * units_, kFirstLoadUnits, Work::kSliceDefault) : 1;
-  return [loads = std::exchange(loads_, {}), units = units_] {
-    for (const Load& load : loads) load(units);
+  taken_ = std::make_shared<std::vector<Load>>(std::exchange(loads_, {}));
+  return [loads = taken_, units = units_] {
+    for (const Load& load : *loads) load(units);
   };
 }
 

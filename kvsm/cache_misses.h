@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@ namespace lockstep::kvsm {
 class CacheMisses {
  public:
   // A Load reads what was missed, and about `units` of work (work.h) beyond it. It may run on any thread, or never.
+  // It lives until the next step has ended, so it can pin what that step needs first.
   using Load = std::function<void(uint64_t units)>;
   // An engine throws a Miss only while IsAttempting holds.
   struct Miss {
@@ -65,10 +67,11 @@ class CacheMisses {
   void OnAdvanced() { places_.clear(); }
 
  private:
-  // Returns true if loading has twice failed to keep `place` in the cache.
+  // Returns true if loading has failed several times to keep `place` in the cache.
   bool IsFutile(const std::string& place);
 
   std::vector<Load> loads_;
+  std::shared_ptr<const std::vector<Load>> taken_;
   std::vector<size_t> places_;  // Holds the hashes of the latest places that were missed.
   uint64_t units_ = 0;          // The last load has read this far ahead.
   bool may_read_ahead_ = true;

@@ -11,7 +11,7 @@ namespace lockstep::kvsm {
 
 // A Walk holds all that another thread needs to read ahead, which may outlast the VersionReader.
 struct VersionReader::Walk {
-  bool Read(Visitor visitor);
+  bool Read(const Slice& slice, Visitor visitor);
   // True: there is more of the base.
   bool ReadBase(const Slice& slice, Visitor visitor);
   // Copies the next versions into `ahead`.
@@ -57,7 +57,8 @@ bool VersionReader::Read(Visitor visitor) {
   std::string_view& unvisited = walk_->unvisited;
   if (unvisited.empty() && !walk_->is_over) {
     const Work& work = machine_->work();
-    if (walk_->frozen == nullptr || may_move_ || work.misses() == nullptr) return walk_->Read(visitor);
+    if (walk_->frozen == nullptr || may_move_ || work.misses() == nullptr)
+      return walk_->Read(Slice(walk_->engine.work()), visitor);
     if (!CacheMisses::HasMissed(work)) CacheMisses::Request(work, [walk = walk_](uint64_t) { walk->ReadAhead(); });
     return true;
   }
@@ -76,10 +77,11 @@ void VersionReader::Walk::ReadAhead() {
   const Work& work = engine.work();
   const auto now_micros = [&work] { return work.clock_micros() != nullptr ? work.clock_micros()() : 0; };
   const int64_t begun_micros = now_micros();
-  const uint64_t enough = work.done() + Work::kSliceDefault;
+  // The slice has no time limit, because each new one seeks again, and reads blocks that no cache has kept.
+  const Slice slice = Slice::Whole(work).Part(Work::kSliceDefault);
   ahead.clear();
-  while (!is_over && ahead.size() < kAheadBytes && work.done() < enough) {
-    is_over = !Read([this](const VersionView& version, bool is_base) {
+  while (!is_over && ahead.size() < kAheadBytes && !slice.is_over()) {
+    is_over = !Read(slice, [this](const VersionView& version, bool is_base) {
       ahead.push_back(is_base ? 1 : 0);
       AppendVersionFields(ahead, version);
       return ahead.size() < kAheadBytes;
@@ -99,8 +101,7 @@ bool VersionReader::Walk::ReadBase(const Slice& slice, Visitor visitor) {
       &next_key);
 }
 
-bool VersionReader::Walk::Read(Visitor visitor) {
-  const Slice slice(engine.work());
+bool VersionReader::Walk::Read(const Slice& slice, Visitor visitor) {
   if (in_base) {
     if (ReadBase(slice, visitor)) return true;
     in_base = false;

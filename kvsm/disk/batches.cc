@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/check.h"
 #include "kvsm/disk/disk_engine.h"
 #include "kvsm/varint.h"
 
@@ -85,7 +84,10 @@ bool DiskEngine::ReuseRows(std::string_view name) {
 }
 
 void DiskEngine::SetRow(std::string_view name, std::string_view value) {
-  LOCKSTEP_CHECK(ReuseRows(name));
+  if (rows_.IsDropped(name)) {
+    const CacheMisses::Scope may_wait(work(), nullptr);
+    ReuseRows(name);
+  }
   rows_.Set(name, value);
   // A state that is being loaded from a snapshot is ignored by crash recovery until its first commit, which sets
   // `is_active_`. Before that commit, rows can therefore be written without undo records.

@@ -321,6 +321,34 @@ TEST(CacheMissesOfLargeValues, TheSmallestCacheKeepsThem) {
   EXPECT_TRUE(attempt());
 }
 
+TEST(CacheMissesOfLargeValues, ALoadPinsWhatDoesNotFitIntoTheCache) {
+  DiskOptions options{.folder = "/keys", .cache_bytes = DiskOptions::kCacheBytesMin, .memory = MakeFilesInMemory()};
+  options.thresholds.block_cache_bytes = 50'000;
+  const std::shared_ptr<DiskDatabase> database = *DiskDatabase::Open(options);
+  const std::unique_ptr<Engine> engine = database->MakeEngine();
+  for (Revision revision = 2; revision < 8; ++revision) {
+    engine->Append({"key", std::string(100'000, 'v'), 2, revision, revision - 1, 0, 0});
+  }
+  ASSERT_EQ(engine->EndTurn(), absl::OkStatus());
+  ASSERT_EQ(database->Sync()(), absl::OkStatus());
+  CacheMisses misses;
+  ChangePosition next;
+  const auto visit = [&next](const VersionView& change) {
+    next = {change.mod_revision + 1, 0};
+    return true;
+  };
+  for (int loads = 0; loads < 20 && next.revision < 8; ++loads) {
+    {
+      const CacheMisses::Scope scope(engine->work(), &misses);
+      const uint64_t before = rocksdb::get_iostats_context()->bytes_read;
+      CacheMisses::Attempt(engine->work(), [&] { engine->ScanChanges(next, kNewest, visit); });
+      ASSERT_EQ(rocksdb::get_iostats_context()->bytes_read, before);
+    }
+    if (const std::function<void()> load = misses.TakeLoad()) load();
+  }
+  EXPECT_EQ(next.revision, 8);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, CacheMissesTest, testing::Range(1u, 7u));
 
 }  // namespace

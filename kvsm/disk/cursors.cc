@@ -1,12 +1,23 @@
 #include "kvsm/disk/cursors.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 
 namespace lockstep::kvsm {
+namespace {
+
+// A Pin keeps the blocks of one seek in the cache. With large values in several tables, they may not fit otherwise.
+struct Pin {
+  const std::shared_ptr<const DiskDatabase> database;
+  std::unique_ptr<rocksdb::Iterator> files{};
+};
+
+}  // namespace
 
 VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueInfo& value) {
   const ChangePosition position = PositionOfVersion(View(files.key()));
@@ -43,11 +54,13 @@ void KeyCursor::Seek(std::string_view key) {
 }
 
 CacheMisses::Miss KeyCursor::MissAt(std::string_view key) const {
-  const auto load = [database = database_.shared_from_this(), state = state_, first = std::string(key), bound = bound_,
-                     at = at_, wants_values = wants_values_](uint64_t units) {
+  const auto load = [pin = std::make_shared<Pin>(Pin{database_.shared_from_this()}), state = state_,
+                     first = std::string(key), bound = bound_, at = at_, wants_values = wants_values_](uint64_t units) {
     const Tombstones none;
     Work work;
-    KeyCursor walk(*database, work, state, /*snapshot=*/nullptr, none, KeyRange::From(first).WithValues(false));
+    const KeyRange range = KeyRange::From(first).WithValues(false);
+    pin->files = std::move(KeyCursor(*pin->database, work, state, /*snapshot=*/nullptr, none, range).files_);
+    KeyCursor walk(*pin->database, work, state, /*snapshot=*/nullptr, none, range);
     walk.bound_ = bound;
     walk.Load(work, at, wants_values, units);
   };
@@ -198,9 +211,11 @@ void ChangeCursor::Next() {
 }
 
 CacheMisses::Miss ChangeCursor::MissAt(ChangePosition position) const {
-  const auto load = [database = database_.shared_from_this(), state = state_, position](uint64_t units) {
+  const auto load = [pin = std::make_shared<Pin>(Pin{database_.shared_from_this()}), state = state_,
+                     position](uint64_t units) {
     Work work;
-    for (ChangeCursor changes(*database, work, state, /*snapshot=*/nullptr, position);
+    pin->files = std::move(ChangeCursor(*pin->database, work, state, /*snapshot=*/nullptr, position).files_);
+    for (ChangeCursor changes(*pin->database, work, state, /*snapshot=*/nullptr, position);
          !changes.is_over() && work.done() < units; changes.Next()) {
       work.Spend(1);
       work.SpendBytes(changes.change().value.size());

@@ -124,20 +124,27 @@ void Rows::Drop(std::string_view prefix) {
 void Rows::Reuse(std::string_view name, const Work& work) {
   const std::string prefix = FindDropped(name)->first;
   const std::string place = RowPlace(state_, prefix);
-  std::vector<std::string> names;
-  const auto read = [&] {
-    const std::unique_ptr<rocksdb::Iterator> files =
-        database_.Iterate(database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr);
-    for (files->Seek(place); files->Valid() && View(files->key()).starts_with(place); files->Next()) {
-      names.emplace_back(View(files->key()).substr(place.size() - prefix.size()));
-    }
-    database_.Check(files->status());
+  std::vector<std::string> suffixes;
+  const auto describe = [&] {
+    const auto load = [database = database_.shared_from_this(), place](uint64_t) { ReadSuffixes(*database, place); };
+    return CacheMisses::Miss{"rows " + place, load};
   };
-  // The load goes on from the last row that has been found.
-  database_.ReadOrMiss(work, read, [&] { return MissAt(names.empty() ? place : RowPlace(state_, names.back())); });
+  database_.ReadOrMiss(
+      work, [&] { suffixes = ReadSuffixes(database_, place); }, describe);
   dropped_.erase(prefix);
-  for (const std::string& row : names) Set(row, {});
+  for (const std::string& suffix : suffixes) Set(prefix + suffix, {});
   Set(std::string(kDroppedRow) + prefix, {});
+}
+
+std::vector<std::string> Rows::ReadSuffixes(const DiskDatabase& database, const std::string& place) {
+  std::vector<std::string> suffixes;
+  const std::unique_ptr<rocksdb::Iterator> files =
+      database.Iterate(database.rows_, /*is_point=*/false, /*snapshot=*/nullptr);
+  for (files->Seek(place); files->Valid() && View(files->key()).starts_with(place); files->Next()) {
+    suffixes.emplace_back(View(files->key()).substr(place.size()));
+  }
+  database.Check(files->status());
+  return suffixes;
 }
 
 void Rows::Collect(size_t rows_max, const Work& work) {

@@ -39,7 +39,7 @@ class Rows {
   // Moves the first pending rows, in name order and up to `rows_per_undo_record` of them, into a write batch that will
   // reach the database before the commit. It adds an undo record of their old values, which recovery restores if a
   // crash prevents the commit. A miss (kvsm/cache_misses.h) leaves all as it was.
-  // Requires: some rows are pending, and the batch has none of them yet.
+  // Requires: the batch has none of these rows yet.
   void WriteUndoably(const Work& work);
   // Adds one row to the batch immediately, without an undo record. The row is written atomically with the key versions
   // in the batch, even if the batch is written before its commit and that commit never happens.
@@ -67,6 +67,8 @@ class Rows {
 
   // Returns the value of the row at each of `places`, which ascend. A row that does not exist has an empty value.
   static std::vector<std::string> ReadAll(const DiskDatabase& database, const std::vector<std::string>& places);
+  // Returns what follows `place` in the places of all rows that begin with it.
+  static std::vector<std::string> ReadSuffixes(const DiskDatabase& database, const std::string& place);
   Dropped::const_iterator FindDropped(std::string_view name) const;
   CacheMisses::Miss MissAt(const std::string& place) const;
 

@@ -125,7 +125,7 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
   if (record.was_forced) {
     log.Warn(
         "--force-new-cluster was already applied by an earlier start, and is ignored: remove it from the "
-        "command line. If a majority is lost again, start once without it, and then with it");
+        "command line once this member is ready. If a majority is lost again, start once without it, and then with it");
     return absl::OkStatus();
   }
   NodeDirectory directory(env, settings);

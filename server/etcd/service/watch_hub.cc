@@ -321,7 +321,7 @@ bool WatchHub::Match(const kvsm::Slice& slice) {
     is_enough = begins && (is_full() || pass_->fanned_bytes > pool_bytes() / 8 ||
                            (pass_->is_past && pass_->bytes >= options_.watch_slice_bytes_max));
     // Finding the first change may have used up the slice.
-    is_over = !is_enough && std::exchange(has_advanced, true) && slice.is_over();
+    is_over = !is_enough && has_advanced && slice.is_over();
     if (is_enough || is_over) return false;
     absl::InlinedVector<const GroupLink*, 4> groups;
     if (const auto at = by_key_.find(change.key); at != by_key_.end()) groups.push_back(&at->second);
@@ -332,6 +332,7 @@ bool WatchHub::Match(const kvsm::Slice& slice) {
     for (const GroupLink* const group : groups) AddEvent(*group, event);
     pass_->next = {change.mod_revision, change.sub + 1};
     pass_->bytes += static_cast<uint64_t>(kvsm::BytesOf(change));
+    has_advanced = true;
     return true;
   };
   if (!kvsm::CacheMisses::Attempt(keys_->work(), [&] { keys_->ScanChanges(pass_->next, pass_->to, match); }))
@@ -437,12 +438,13 @@ void WatchHub::TellRest(Watch& watch, const kvsm::Slice& slice) {
   bool more = false;
   const auto add = [&](const VersionView& change) {
     rest.next = {change.mod_revision, change.sub};
-    more = std::exchange(has_advanced, true) && slice.is_over();
+    more = has_advanced && slice.is_over();
     if (more) return false;
     if (range.Contains(change.key) && Wants(watch, {rest.next, change.is_deletion()})) {
       part.push_back(Encode(change, watch.wish_.prev_kv));
     }
     ++rest.next.sub;
+    has_advanced = true;
     return change.mod_revision != rest.end.revision || change.sub != rest.end.sub;
   };
   if (!kvsm::CacheMisses::Attempt(keys_->work(), [&] { keys_->ScanChanges(rest.next, rest.end.revision, add); }))
