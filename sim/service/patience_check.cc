@@ -11,14 +11,14 @@ PatienceCheck::PatienceCheck(const Scenario& scenario)
     : timeout_micros_(scenario.election_timeout_micros * 1'000'000 / (1'000'000 + scenario.clock_drift_ppm_max)),
       jump_micros_(2 * scenario.clock_error_max_micros) {}
 
-void PatienceCheck::Observe(int64_t now_micros, const State& state, bool is_applying) {
+void PatienceCheck::Observe(int64_t now_micros, const State& state, uint64_t slices) {
   if (!led_micros_.has_value() || now_micros - *led_micros_ >= 3 * timeout_micros_) cut_off_micros_ = now_micros;
   if (state.leader != kNoNode) led_micros_ = now_micros;
 
   if (now_micros - moved_micros_ >= timeout_micros_ * 9 / 10) stalled_micros_ = now_micros;
   if (now_micros - moved_micros_ >= timeout_micros_ * 29 / 10) long_stalled_micros_ = now_micros;
   const bool has_applied = std::exchange(applied_index_, state.applied_index) != state.applied_index;
-  if (has_applied || is_applying || state.commit_index <= state.applied_index) {
+  if (std::exchange(slices_, slices) != slices || has_applied || state.commit_index <= state.applied_index) {
     moved_micros_ = now_micros;
     stalled_ticks_ = 0;
   }

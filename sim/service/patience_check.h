@@ -17,8 +17,8 @@ class PatienceCheck {
  public:
   explicit PatienceCheck(const Scenario& scenario);
 
-  // Call this after each event of the member. `is_applying` is true in the middle of a long command.
-  void Observe(int64_t now_micros, const State& state, bool is_applying);
+  // Call this after each event of the member. `slices` rises while a long command advances.
+  void Observe(int64_t now_micros, const State& state, uint64_t slices);
   // Call this once per election timeout while the member runs.
   void Tick(const State& state);
 
@@ -40,6 +40,7 @@ class PatienceCheck {
   int64_t long_stalled_micros_ = INT64_MIN;
 
   Index applied_index_ = 0;
+  uint64_t slices_ = 0;
   NodeId leader_ = kNoNode;
   Term term_ = 0;
   std::optional<int64_t> busy_since_micros_;  // The log has had entries that are not applied since this time.

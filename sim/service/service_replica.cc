@@ -338,7 +338,7 @@ uint64_t ServiceReplica::Hash() {
 
 void ServiceReplica::Flush() {
   CheckTurn();
-  if (driver_ != nullptr) patience_.Observe(world_.now, state(), machine_.state()->is_applying());
+  if (driver_ != nullptr) patience_.Observe(world_.now, state(), machine_.pauses());
   if (driver_ != nullptr) entries_.Observe(world_.now, state());
   history_.auth = std::max(history_.auth, AuthPosition());
   const runtime::ServiceFigures figures = services_.figures();

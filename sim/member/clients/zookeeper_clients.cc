@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -87,8 +88,9 @@ class ZooKeeperClients::Parts {
     int64_t applied_micros = 0;
     int64_t in_time_micros = 0;  // The last check that found no connection past its deadline ran then.
     bool had_stale_clients = false;
-    // For `stalled_micros`, the member has had clients, committed entries to apply, and this applied index and latency.
-    std::pair<Index, int64_t> position;
+    // For `stalled_micros`, the member has had clients, committed entries to apply, and this applied index, number of
+    // slices and latency.
+    std::tuple<Index, uint64_t, int64_t> position;
     int64_t stalled_micros = 0;
   };
 
@@ -306,12 +308,12 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
 void ZooKeeperClients::Parts::CheckStall(const Host& host, bool has_clients, Progress& progress) {
   const State& state = *host.state();
   const NodeSet& voters = state.configuration().voters;
-  const bool is_stalled = has_clients && state.commit_index > state.applied_index && !host.store()->is_applying() &&
+  const bool is_stalled = has_clients && state.commit_index > state.applied_index &&
                           voters.size() > (voters.contains(state.id) ? 1U : 0U) &&
                           host.process()->tasks().paused_until() < world_.now - kCheckMicros;
   const int64_t latency_micros = host.process()->entries().entry_micros();
-  const bool is_same = std::exchange(progress.position, {state.applied_index, latency_micros}) ==
-                       std::pair(state.applied_index, latency_micros);
+  const std::tuple position(state.applied_index, host.server()->daemon()->machine().pauses(), latency_micros);
+  const bool is_same = std::exchange(progress.position, position) == position;
   progress.stalled_micros =
       is_stalled && is_same ? progress.stalled_micros + kCheckMicros * (1'000'000 - zk_.drift_ppm_max) / 1'000'000 : 0;
   const int64_t tick_micros = int64_t{zk_.options.lease_millis} * 1000 / 8;
