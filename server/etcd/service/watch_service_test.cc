@@ -1,8 +1,11 @@
 // Watches: ordered, unique, atomic, reliable, resumable.
 #include <gtest/gtest.h>
 
+#include "core/check.h"
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/watch.pb.h"
+#include "kvsm/cache_misses.h"
+#include "kvsm/memory/memory_engine.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
 namespace lockstep::runtime {
@@ -115,6 +118,42 @@ TEST_F(WatchServiceTest, ProgressesAlthoughFindingAChangeTakesAWholeSlice) {
   const auto stream = Stream(leader);
   Write(*stream, All(2));
   EXPECT_EQ(Events(*stream, 3), "2:a=1 3:b=2");
+}
+
+// A lookup in this storage misses a cache that can keep nothing, so it is repeated at once.
+class UncachedStorage final : public kvsm::Storage {
+ public:
+  std::unique_ptr<kvsm::Engine> MakeEngine() override { return std::make_unique<Engine>(); }
+
+ private:
+  class Engine final : public kvsm::MemoryEngine {
+    bool Find(std::string_view key, kvsm::Revision at, kvsm::VersionView& found) const override {
+      if (kvsm::CacheMisses::IsAttempting(work())) throw kvsm::CacheMisses::Miss();
+      return MemoryEngine::Find(key, at, found);
+    }
+  };
+};
+
+TEST_F(WatchServiceTest, ProgressesAlthoughAPreviousValueMissesTheCacheAtTheEndOfASlice) {
+  Begin(1, [this](ServiceOptions& options) {
+    cluster->storage = std::make_shared<UncachedStorage>();
+    options.prefetch = [](const auto&, const auto&) { ADD_FAILURE() << "there is nothing to load"; };
+  });
+  Put("a", "1");
+  Put("a", "2");
+  kvsm::Work& work = cluster->mutable_keys(leader).work();
+  const uint64_t until = work.done() + 1000;
+  work.SetClock([&work, until] {
+    LOCKSTEP_CHECK(work.done() < until);
+    return static_cast<int64_t>(work.done()) * kvsm::Work::kSliceMicros;
+  });
+  const auto stream = Stream(leader);
+  WatchCreateRequest create = All(3);
+  create.set_prev_kv(true);
+  Write(*stream, create);
+  WatchResponse response;
+  while (response.events().empty()) ASSERT_TRUE(cluster->Next(*stream, &response));
+  EXPECT_EQ(response.events(0).prev_kv().value(), "1");
 }
 
 // What a node catches up with comes in one batch; the watch was up to date before.

@@ -28,7 +28,7 @@ class Borrowed final : public StateMachine {
 
 void ServiceCluster::Start(uint32_t number) {
   auto node = std::make_unique<Node>(*this, number);
-  node->machine = std::make_unique<KvMachine>();
+  node->machine = std::make_unique<KvMachine>(storage);
   ServiceOptions mine = options;
   mine.self = {number, 0};
   node->services =

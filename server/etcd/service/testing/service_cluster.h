@@ -92,6 +92,8 @@ class ServiceCluster {
 
   ServiceOptions options;  // Of nodes started from now on; `self` is filled in.
   RpcMetadata metadata;    // Of what Call calls.
+  // If this is set, it makes the engines of the nodes that start from now on.
+  std::shared_ptr<kvsm::Storage> storage;
   // If this is set, the services that start from now on read this clock. It must outlive them.
   Clock* service_clock = nullptr;
 
