@@ -102,11 +102,11 @@ void ExpectThatEachBinds(const std::function<Stack(uint64_t seed)>& stack_of, st
 // The stacks `full` and `service` draw the same structures.
 TEST(SettingsTest, EachOfANodeBindsInSomeRun) {
   ExpectThatEachBinds([](uint64_t seed) { return seed % 7 < 3 ? Stack::kService : Stack::kFull; },
-                      {1, 2, 3, 4, 5, 519, 943, 90, 47, 35});
+                      {1, 2, 3, 4, 5, 519, 943, 90, 47, 35, 640});
 }
 
 TEST(SettingsTest, EachOfAServerBindsInSomeRun) {
-  ExpectThatEachBinds([](uint64_t) { return Stack::kMember; }, {86, 57, 39, 32});
+  ExpectThatEachBinds([](uint64_t) { return Stack::kMember; }, {86, 57, 39, 32, 168, 45, 23, 14});
 }
 
 TEST(SettingsTest, EachOfAProcessWithManyGroupsBindsInSomeRun) {
