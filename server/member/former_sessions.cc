@@ -14,6 +14,7 @@
 #include "kvsm/znodes/batch.h"
 #include "kvsm/znodes/recovered_sessions.h"
 #include "kvsm/znodes/row_format.h"
+#include "kvsm/znodes/state.h"
 
 namespace lockstep::runtime {
 namespace {

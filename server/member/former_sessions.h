@@ -7,13 +7,17 @@
 #ifndef LOCKSTEP_SERVER_MEMBER_FORMER_SESSIONS_H_
 #define LOCKSTEP_SERVER_MEMBER_FORMER_SESSIONS_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "kvsm/znodes/state.h"
 #include "runtime/group/data_directory.h"
+
+namespace lockstep::znodes {
+class State;
+}  // namespace lockstep::znodes
 
 namespace lockstep::runtime {
 
@@ -34,7 +38,7 @@ class SessionEnder {
 
  private:
   bool has_stand_in_ = false;
-  std::optional<std::vector<znodes::SessionId>> sessions_;
+  std::optional<std::vector<int64_t>> sessions_;  // Holds the ids of the sessions to end.
 };
 
 }  // namespace lockstep::runtime

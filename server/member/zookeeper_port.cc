@@ -108,8 +108,10 @@ void ZooKeeperPort::EndSessions() {
   must_end_sessions_ = !batches.empty();
   if (!must_end_sessions_) return;
   if (!WhyUnableToWrite().empty()) return retry();
-  member_.seldom.Warn("ending ZooKeeper's sessions",
-                      {{"why", "--force-new-cluster is set, so these files may be an older copy: remove the flag"}});
+  member_.seldom.Warn(
+      "ending ZooKeeper's sessions",
+      {{"why",
+        "--force-new-cluster is set, so these files may be an older copy: remove the flag once this member is ready"}});
   const auto left = std::make_shared<size_t>(batches.size());
   for (std::string& batch : batches) {
     Submit(std::move(batch), [this, left, retry](bool is_applied) {
