@@ -70,11 +70,13 @@ expect 'the metrics tell what the files take' 'lockstep_storage_memory_bytes' cu
 expect 'and those of a member in memory do not' 'not lockstep_storage_memory_bytes' curl -s "${client_url[3]}/metrics"
 expect 'files of an engine that is not used are gone' 'not keys' ls "$folder/m3"
 
-# Both engines produce the same backup.
-at 1 snapshot save "$folder/from-disk" >/dev/null 2>&1
-at 3 snapshot save "$folder/from-memory" >/dev/null 2>&1
-cmp "$folder/from-disk" "$folder/from-memory" || fail 'backups differ'
-echo 'ok backups are equal'
+# Both engines produce the same backup. A backup has the seconds that the lease has left, so both must be taken within
+# the same second of the lease.
+compare_backups() {
+  at 1 snapshot save "$folder/from-disk" && at 3 snapshot save "$folder/from-memory" &&
+    cmp "$folder/from-disk" "$folder/from-memory" && echo 'byte for byte'
+}
+await 'backups are equal' 'byte for byte' compare_backups
 
 # A member that starts alone recovers from its disk, and then switches back to memory.
 for number in 1 2 3; do stop_member "$number" KILL; done
