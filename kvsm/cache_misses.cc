@@ -45,6 +45,12 @@ bool CacheMisses::Attempt(const Work& work, absl::FunctionRef<void()> read) {
   return true;
 }
 
+bool CacheMisses::Step(const Work& work, absl::FunctionRef<bool()> step) {
+  bool has_more = true;
+  Attempt(work, [&] { has_more = step(); });
+  return has_more;
+}
+
 void CacheMisses::Request(const Work& work, Load load) {
   LOCKSTEP_CHECK(work.misses() != nullptr);
   work.misses()->loads_.push_back(std::move(load));

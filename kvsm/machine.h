@@ -85,6 +85,10 @@ class Machine {
   bool Find(std::string_view key, Revision at, VersionView& found) const {
     return store_.engine().Find(key, at == kNewest ? store_.Outside().now : at, found);
   }
+  // Visits the keys of `range` at such a revision, other than kNewest. After a miss, `next` follows the visited keys.
+  void Scan(const KeyRange& range, Revision at, Engine::Visitor visitor, std::string& next) const {
+    store_.engine().ScanSome(range, at == revision() ? store_.Outside().now : at, Slice::Whole(work()), visitor, &next);
+  }
   void Expect(std::span<const std::string_view> keys) const { store_.engine().Expect(keys); }
   // Of an engine on disk: as Engine::IsAtHand and Prefetch.
   bool is_in_memory() const { return store_.engine().keeps_views(); }

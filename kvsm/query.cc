@@ -56,9 +56,7 @@ void Query::Hold(Revision revision) {
 }
 
 bool Query::Step(const Slice& slice) {
-  bool has_more = error_ == Error::kNone;
-  if (has_more) CacheMisses::Attempt(machine_->work(), [&] { has_more = Continue(slice); });
-  return has_more;
+  return error_ == Error::kNone && CacheMisses::Step(machine_->work(), [&] { return Continue(slice); });
 }
 
 bool Query::Continue(const Slice& slice) {

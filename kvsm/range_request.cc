@@ -75,14 +75,17 @@ Error RangeScan::Begin(const Store& store, const Moment& moment) {
 void RangeScan::CountFromNewest(const Engine& engine) {
   const KeyRange range = KeyRange::Of(request_.key(), request_.range_end());
   int64_t count = engine.Count(range, kNewest);
-  uint64_t changes_left = engine.work().slice();
+  bool is_complete = true;
   if (awaits_total_) {
+    const uint64_t enough = engine.work().done() + engine.work().slice();
     engine.ScanChanges({at_ + 1, 0}, kNewest, [&](const VersionView& change) {
       if (range.Contains(change.key) && change.version <= 1) count += change.is_deletion() ? 1 : -1;
-      return --changes_left > 0;
+      engine.work().SpendBytes(change.value.size());
+      is_complete = engine.work().done() < enough;
+      return is_complete;
     });
   }
-  if (changes_left > 0) total_ = count;
+  if (is_complete) total_ = count;
   awaits_total_ = false;
 }
 

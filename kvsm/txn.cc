@@ -74,13 +74,6 @@ bool Holds(const Compare& compare, const VersionView& version) {
   }
 }
 
-// Runs `step` as an attempt (cache_misses.h), and returns true if it has more to do or was abandoned.
-bool StepFromCache(const Store& store, absl::FunctionRef<bool()> step) {
-  bool has_more = true;
-  CacheMisses::Attempt(store.engine().work(), [&] { has_more = step(); });
-  return has_more;
-}
-
 bool KeepsPart(const PutRequest& request) { return request.ignore_value() || request.ignore_lease(); }
 
 Error CheckPut(const Store& store, const Leases& leases, const PutRequest& request) {
@@ -179,7 +172,8 @@ bool TxnRun::Decide(const Store& store, const Slice& slice) {
     const TxnRequest& request = *last.request;
     if (!last.is_decided) {
       while (last.holds && last.compare < request.compare_size()) {
-        if (slice.is_over() || StepFromCache(store, [&] { return Compare(store, slice, last); })) return true;
+        if (slice.is_over() || CacheMisses::Step(store.engine().work(), [&] { return Compare(store, slice, last); }))
+          return true;
       }
       last.is_decided = true;
       items_.push_back({Item::Kind::kBegin, last.holds});
@@ -289,7 +283,9 @@ void TxnRun::AddResult(int number, Encoded result) {
 bool TxnRun::RunOperation(Store& store, const Slice& slice, const RequestOp& operation) {
   if (operation.has_request_range()) {
     // A range changes nothing, and Check has found every error that it can have.
-    if (!omits_ && StepFromCache(store, [&] { return RunRange(store, slice, operation.request_range()); })) return true;
+    if (!omits_ &&
+        CacheMisses::Step(store.engine().work(), [&] { return RunRange(store, slice, operation.request_range()); }))
+      return true;
     EndOperation(kRange);
   } else if (operation.has_request_put()) {
     if (PutMisses(store, operation.request_put(), /*wants_response=*/!omits_)) return true;

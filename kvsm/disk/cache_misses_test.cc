@@ -349,6 +349,129 @@ TEST(CacheMissesOfLargeValues, ALoadPinsWhatDoesNotFitIntoTheCache) {
   EXPECT_EQ(next.revision, 8);
 }
 
+// The keys of this state take several times its block cache, and all of them are in one bucket.
+class CacheMissesOfAHeavyBucket : public testing::Test {
+ protected:
+  static constexpr int kKeys = 200;
+  static constexpr size_t kValueBytes = 100'000;
+
+  void SetUp() override {
+    options_.thresholds.block_cache_bytes = 5 << 20;
+    database_ = *DiskDatabase::Open(options_);
+    engine = database_->MakeEngine();
+    std::mt19937 random(1);
+    std::string value(kValueBytes, ' ');
+    for (char& byte : value) byte = static_cast<char>(random());
+    engine->BeginLoad();
+    for (int i = 0; i < kKeys; ++i) engine->LoadBase({Key(i), value, 2, 2, 1, 0, 0});
+    ASSERT_EQ(engine->EndLoad([](const VersionView&) { return true; }), absl::OkStatus());
+    Restart();
+  }
+  void Restart() {
+    ASSERT_EQ(engine->EndTurn(), absl::OkStatus());
+    ASSERT_EQ(database_->Sync()(), absl::OkStatus());
+    engine = nullptr;
+    database_ = nullptr;
+    database_ = *DiskDatabase::Open(options_);
+    engine = *database_->OpenEngine();
+  }
+  static std::string Key(int number) { return "k" + std::to_string(1000 + number); }
+
+  // Repeats `read` until it is complete. It must read no file, and its loads must read the state only a few times.
+  void ReadThroughLoads(absl::FunctionRef<void()> read) {
+    const uint64_t& bytes_read = rocksdb::get_iostats_context()->bytes_read;
+    const uint64_t bytes_max = bytes_read + 3 * kKeys * kValueBytes;
+    CacheMisses misses;
+    while (true) {
+      const uint64_t before = bytes_read;
+      const CacheMisses::Scope scope(engine->work(), &misses);
+      const bool is_complete = CacheMisses::Attempt(engine->work(), read);
+      ASSERT_EQ(bytes_read, before) << "the attempt waits for the disk";
+      if (is_complete && !misses.needs_load()) return;
+      misses.TakeLoad()();
+      ASSERT_LT(bytes_read, bytes_max);
+    }
+  }
+
+  std::unique_ptr<Engine> engine;
+
+ private:
+  DiskOptions options_{.folder = "/keys",
+                       .cache_bytes = DiskOptions::kCacheBytesMin,
+                       .memory = MakeFilesInMemory(),
+                       .counted_keys_max = 2 * kKeys};
+  std::shared_ptr<DiskDatabase> database_;
+};
+
+TEST_F(CacheMissesOfAHeavyBucket, ACountReadsNoFile) {
+  int64_t count = 0;
+  ReadThroughLoads([&] { count = engine->Count(KeyRange::Between(Key(7), Key(190)), kNewest); });
+  EXPECT_EQ(count, 183);
+  Restart();
+  ReadThroughLoads([&] { count = engine->Count(KeyRange::From(Key(150)), kNewest); });
+  EXPECT_EQ(count, 50);
+}
+
+TEST_F(CacheMissesOfAHeavyBucket, ASplitReadsNoFile) {
+  for (int i = 0; i <= kKeys; ++i) {
+    CacheMisses misses;
+    const CacheMisses::Scope scope(engine->work(), &misses);
+    engine->Append({Key(kKeys - 2) + Key(i), "v", 3 + i, 3 + i, 1, 0, 0});
+  }
+  CacheMisses misses;
+  const uint64_t& bytes_read = rocksdb::get_iostats_context()->bytes_read;
+  // Each put continues the split that an earlier one has left.
+  for (int i = 0; i < 20; ++i) {
+    const uint64_t before = bytes_read;
+    const CacheMisses::Scope scope(engine->work(), &misses);
+    engine->Append({Key(kKeys - 3) + Key(i), "v", 1000 + i, 1000 + i, 1, 0, 0});
+    ASSERT_EQ(bytes_read, before);
+    if (const std::function<void()> load = misses.TakeLoad()) load();
+  }
+  EXPECT_EQ(engine->Count(KeyRange::Between(Key(1), "l"), kNewest), 2 * kKeys + 20);
+}
+
+TEST_F(CacheMissesOfAHeavyBucket, ScansOfItsDeletedKeysReadThemOnlyAFewTimes) {
+  uint32_t sub = 0;
+  std::string next;
+  const auto ignore = [](const VersionView&) { return true; };
+  KeyRange all = KeyRange::From("").WithValues(false);
+  ASSERT_FALSE(engine->DeleteSome(all, 3, sub, Slice::Whole(engine->work()), ignore, next));
+  Restart();
+  ChangePosition position{3, 0};
+  ReadThroughLoads([&] {
+    engine->ScanChanges(position, kNewest, [&position](const VersionView& change) {
+      EXPECT_EQ(change.key, Key(static_cast<int>(position.sub++)));
+      return true;
+    });
+  });
+  EXPECT_EQ(position.sub, uint32_t{kKeys});
+}
+
+TEST(CacheMissesOfManyRows, APrefixIsReusedWithoutReadingAFile) {
+  DiskOptions options{.folder = "/keys", .cache_bytes = DiskOptions::kCacheBytesMin, .memory = MakeFilesInMemory()};
+  options.thresholds.block_cache_bytes = 1 << 20;
+  const std::shared_ptr<DiskDatabase> database = *DiskDatabase::Open(options);
+  const std::unique_ptr<Engine> engine = database->MakeEngine();
+  for (int i = 0; i < 30'000; ++i) engine->SetRow("lease/" + std::to_string(i), std::string(100, 'v'));
+  ASSERT_EQ(engine->EndTurn(), absl::OkStatus());
+  engine->DropRows("lease/");
+  ASSERT_EQ(engine->EndTurn(), absl::OkStatus());
+  ASSERT_EQ(database->Sync()(), absl::OkStatus());
+  CacheMisses misses;
+  for (int loads = 0;; ++loads) {
+    ASSERT_LT(loads, 100);
+    const uint64_t before = rocksdb::get_iostats_context()->bytes_read;
+    const CacheMisses::Scope scope(engine->work(), &misses);
+    const bool is_reused = engine->ReuseRows("lease/");
+    ASSERT_EQ(rocksdb::get_iostats_context()->bytes_read, before);
+    if (is_reused) break;
+    misses.TakeLoad()();
+  }
+  ASSERT_EQ(engine->EndTurn(), absl::OkStatus());
+  engine->ScanRows("lease/", [](std::string_view name, std::string_view) { ADD_FAILURE() << name; });
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, CacheMissesTest, testing::Range(1u, 7u));
 
 }  // namespace

@@ -70,12 +70,14 @@ CacheMisses::Miss KeyCursor::MissAt(std::string_view key) const {
 // The values are read apart, because the garbage collector may move them meanwhile.
 void KeyCursor::Load(Work& work, Revision at, bool wants_values, uint64_t units) {
   std::vector<std::string> values;
-  for (Settle(); !is_over_ && work.done() < units; Next()) {
+  for (Settle(); !is_over_ && work.done() < units;) {
     work.Spend(1);
-    VersionView found;
-    if (!Find(at, found) || (is_value_elsewhere_ && !wants_values)) continue;
-    work.SpendBytes(static_cast<uint64_t>(bytes_found_));
-    if (is_value_elsewhere_) values.push_back(ChangePlace(state_, {found.mod_revision, found.sub}));
+    if (VersionView found; Find(at, found) && is_value_elsewhere_ && wants_values) {
+      work.SpendBytes(static_cast<uint64_t>(bytes_found_));
+      values.push_back(ChangePlace(state_, {found.mod_revision, found.sub}));
+    }
+    Next();
+    work.SpendBytes(std::exchange(bytes_passed_, 0));
   }
   database_.files_->Read(database_.changes_, values, /*is_exact=*/true);
 }
@@ -148,6 +150,7 @@ void KeyCursor::ReadAhead() {
 void KeyCursor::Next() {
   const auto next = [this] {
     for (int steps = 0; IsAtKey(); ++steps) {
+      if (files_->Valid()) bytes_passed_ += files_->value().size();
       if (steps < database_.thresholds().steps_before_seek && files_->Valid()) {
         files_->Next();
       } else {

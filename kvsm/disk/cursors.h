@@ -82,6 +82,7 @@ class KeyCursor {
   std::string_view key_;
   rocksdb::PinnableSlice value_;
   int64_t bytes_found_ = 0;
+  uint64_t bytes_passed_ = 0;  // Sums the records that Next has passed, which may hold the values of deleted keys.
   bool is_value_elsewhere_ = false;  // The last version found has its value in its change record.
   size_t ahead_;                     // ReadAhead reads this many values in parallel.
 };

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "core/check.h"
 #include "kvsm/disk/disk_engine.h"
 #include "runtime/rocks/rocksdb_versions.h"
@@ -65,8 +66,7 @@ bool DiskEngine::DeleteEach(const KeyRange& range, Revision revision, uint32_t& 
                             std::string& next) {
   Flush();
   next.assign(range.begin);
-  bool has_more = true;
-  CacheMisses::Attempt(work(), [&] {
+  return CacheMisses::Step(work(), [&] {
     KeyRange rest = range;
     rest.begin = next;
     KeyCursor walk = KeysOf(rest);
@@ -88,11 +88,10 @@ bool DiskEngine::DeleteEach(const KeyRange& range, Revision revision, uint32_t& 
       walk.Next();
       if (walk.is_over()) break;
       next.assign(walk.key());
-      if (slice.is_over()) return;
+      if (slice.is_over()) return true;
     }
-    has_more = false;
+    return false;
   });
-  return has_more;
 }
 
 Predecessor DiskEngine::WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion) {
@@ -120,22 +119,25 @@ void DiskEngine::DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone
 bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const {
   // A reader usually continues where its previous scan stopped. If `stops_` has saved the key at that position, seek to
   // that key instead of iterating from the first key that the tombstone covers.
-  const auto stop = stops_.lower_bound(std::pair(tombstone.revision, first));
+  const auto stop = stops_.lower_bound(std::pair(tombstone.revision, std::max(first, tombstone.sub)));
   const bool goes_on = stop != stops_.end() && stop->first >= std::pair(tombstone.revision, tombstone.sub);
   uint32_t sub = goes_on ? stop->first.second : tombstone.sub;
-  for (KeyCursor walk = KeysOf(tombstone.From(goes_on ? stop->second : tombstone.begin)); sub < tombstone.end_sub;
-       walk.Next()) {
+  std::string next = goes_on ? stop->second : tombstone.begin;
+  // The scan also stops at a cache miss, which may be the visitor's.
+  const absl::Cleanup remember = [&] {
+    if (sub == tombstone.end_sub) return;
+    if (stops_.size() == database_->thresholds().tombstone_positions) stops_.clear();
+    stops_[{tombstone.revision, sub}] = std::move(next);
+  };
+  for (KeyCursor walk = KeysOf(tombstone.From(next));; walk.Next()) {
     LOCKSTEP_CHECK(!walk.is_over());
     work().Spend(1);
-    if (VersionView found; !walk.Find(tombstone.revision - 1, found)) continue;
-    if (sub >= first && !visitor({walk.key(), {}, 0, tombstone.revision, 0, 0, sub})) {
-      if (stops_.size() == database_->thresholds().tombstone_positions) stops_.clear();
-      stops_[{tombstone.revision, sub}] = walk.key();
-      return false;
+    if (VersionView found; walk.Find(tombstone.revision - 1, found)) {
+      if (sub >= first && !visitor({walk.key(), {}, 0, tombstone.revision, 0, 0, sub})) return false;
+      if (++sub == tombstone.end_sub) return true;
     }
-    ++sub;
+    next.assign(walk.key()).push_back('\0');
   }
-  return true;
 }
 
 // Replaces the first part of the oldest range tombstone with per-key deletions. The deletions and the shrunken

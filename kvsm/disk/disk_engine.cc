@@ -18,16 +18,6 @@ namespace {
 
 constexpr uint64_t kBucketsPerUnit = 64;
 
-// Runs `scan`, which begins anew after a miss. The miss therefore loads all the remaining keys of its range at once.
-void ScanAtOnce(absl::FunctionRef<void()> scan) {
-  try {
-    scan();
-  } catch (CacheMisses::Miss& miss) {
-    if (miss.load != nullptr) miss.load = [load = std::move(miss.load)](uint64_t) { load(UINT64_MAX); };
-    throw;
-  }
-}
-
 }  // namespace
 
 DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state)
@@ -215,92 +205,6 @@ void DiskEngine::ScanChanges(ChangePosition first, Revision last, Visitor visito
   }
 }
 
-// ---- Counting the keys in a range.
-
-int64_t DiskEngine::CountWithin(std::string_view begin, std::string_view end) const {
-  int64_t count = 0;
-  VersionView found;
-  ScanAtOnce([&] {
-    for (KeyCursor walk = KeysOf(KeyRange::Between(begin, end).WithValues(false)); !walk.is_over(); walk.Next()) {
-      work().Spend(1);
-      if (walk.Find(kNewest, found)) ++count;
-    }
-  });
-  return count;
-}
-
-int64_t DiskEngine::CountBefore(std::string_view key) const {
-  const KeyCounts::Place place = counts_.Find(key);
-  const KeyCounts::Bucket& bucket = counts_[place];
-  const bool has_any = bucket.count > 0 && bucket.first < key;
-  return counts_.Before(place) + (has_any ? CountWithin(bucket.first, key) : 0);
-}
-
-int64_t DiskEngine::Count(const KeyRange& range, Revision at) const {
-  int64_t count = 0;
-  if (at != kNewest || range.kind == KeyRange::Kind::kOne) {
-    Scan(range.WithValues(false), at, [&count](const VersionView&) {
-      ++count;
-      return true;
-    });
-    return count;
-  }
-  Flush();
-  if (range.kind == KeyRange::Kind::kFrom) return counts_.total() - CountBefore(range.begin);
-  if (range.end <= range.begin) return 0;
-  const KeyCounts::Bucket& first = counts_[counts_.Find(range.begin)];
-  const KeyCounts::Bucket& last = counts_[counts_.Find(range.end)];
-  if (&first == &last) return first.count == 0 ? 0 : CountWithin(range.begin, range.end);
-  return CountBefore(range.end) - CountBefore(range.begin);
-}
-
-KeyCursor DiskEngine::KeysInBucket(KeyCounts::Place place, std::string_view first) const {
-  const std::string end = counts_.EndOf(place);
-  return KeysOf((end.empty() ? KeyRange::From(first) : KeyRange::Between(first, end)).WithValues(false));
-}
-
-// If the newly added `key` is the last one of its bucket, keys are probably arriving in order. The bucket is then split
-// just before `key`, which needs no scan to count the two parts. A split that misses the cache is made later.
-void DiskEngine::SplitBucket(std::string_view key, const KeyWeight& weight) {
-  Flush();
-  const KeyCounts::Place place = counts_.Find(key);
-  bool is_last = false;
-  CacheMisses::Attempt(work(), [&] {
-    KeyCursor behind = KeysInBucket(place, key);
-    behind.Next();
-    is_last = behind.is_over();
-  });
-  if (is_last && counts_[place].first < key) return counts_.Split(key, 1, 0, weight);
-  unsplit_.emplace_back(key);
-}
-
-void DiskEngine::SplitInHalves() {
-  for (; !unsplit_.empty() && !CacheMisses::HasMissed(work()); unsplit_.pop_back()) {
-    const KeyCounts::Place place = counts_.Find(unsplit_.back());
-    if (!counts_.IsTooLarge(counts_[place])) continue;
-    Flush();
-    if (!CacheMisses::Attempt(work(), [&] { ScanAtOnce([&] { SplitInHalf(place); }); })) return;
-  }
-}
-
-void DiskEngine::SplitInHalf(KeyCounts::Place place) {
-  const KeyCounts::Bucket& bucket = counts_[place];
-  const int64_t lower = (bucket.count + bucket.gone) / 2;
-  int64_t passed = 0;
-  int64_t there = 0;
-  KeyWeight below;
-  VersionView found;
-  KeyCursor walk = KeysInBucket(place, bucket.first);
-  for (; passed < lower && !walk.is_over(); walk.Next(), ++passed) {
-    if (!walk.Find(kNewest, found)) continue;
-    ++there;
-    below += WeightOf(found, walk.bytes_found());
-  }
-  if (walk.is_over()) return counts_.SetGone(place, passed - there);
-  const int64_t gone_below = std::min(bucket.gone, passed - there);
-  counts_.Split(walk.key(), bucket.count - there, bucket.gone - gone_below, bucket.weight - below);
-}
-
 // ---- Changes.
 
 void DiskEngine::Measure(const VersionView& version) {
@@ -427,11 +331,10 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
       subtract(bytes);
       garbage_.Add(at, -bytes);
     };
-    bool has_more = true;
-    CacheMisses::Attempt(work(), [&] {
+    const bool has_more = CacheMisses::Step(work(), [&] {
       ChangeCursor changes = ChangesFrom(*compacting_);
       while (!changes.is_over() && changes.change().mod_revision <= revision) {
-        if (slice.is_over()) return;
+        if (slice.is_over()) return true;
         const VersionView& change = changes.change();
         const Predecessor& before = changes.before();
         work().Spend(1);
@@ -445,7 +348,7 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
         compacting_ = {change.mod_revision, change.sub + 1};
         changes.Next();
       }
-      has_more = false;
+      return false;
     });
     if (has_more) return true;
     for (const auto& [large, freed] : garbage_.summaries()) {

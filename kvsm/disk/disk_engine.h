@@ -93,6 +93,7 @@ class DiskEngine final : public Engine {
   std::unique_ptr<Engine> Freeze() const override;
 
  private:
+  struct BucketPart;
   class BulkCursor;
 
   // Turn holds the changes of the current loop iteration that have not been written to the database yet.
@@ -144,15 +145,21 @@ class DiskEngine final : public Engine {
   // records which compaction will free the replaced version `before`.
   void Measure(const VersionView& version);
   void MeasureReplaced(Revision revision, const Predecessor& before);
-  KeyCursor KeysInBucket(KeyCounts::Place place, std::string_view first) const;
+  // Lets go of all that refers to this state's data. Returns false if that has been done before.
+  bool Release();
+
+  // ---- buckets.cc
+  // Returns a range without values. An empty `end` stands for the end of the key space.
+  static KeyRange KeysFrom(std::string_view begin, std::string_view end);
+  // Scans up to `keys_max` live and deleted keys of `range`, which lies within one bucket. A miss may split the bucket.
+  BucketPart ScanBucket(const KeyRange& range, int64_t keys_max) const;
+  // Makes a bucket of `part`, which begins at the first key of the bucket at `place`.
+  void SplitOff(KeyCounts::Place place, const BucketPart& part) const;
+  int64_t CountBefore(std::string_view key) const;
   void SplitBucket(std::string_view key, const KeyWeight& weight);
   // Splits the buckets of `unsplit_`, until the cache is missed.
   void SplitInHalves();
   void SplitInHalf(KeyCounts::Place place);
-  int64_t CountWithin(std::string_view begin, std::string_view end) const;
-  int64_t CountBefore(std::string_view key) const;
-  // Lets go of all that refers to this state's data. Returns false if that has been done before.
-  bool Release();
 
   // ---- deletions.cc
   bool DeleteEach(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
@@ -202,8 +209,8 @@ class DiskEngine final : public Engine {
   // as a snapshot that is still being loaded.
   bool is_active_ = false;
   bool has_bulk_rows_ = false;
-  std::unique_ptr<Loader> loader_;  // The loader exists only between BeginLoad and EndLoad.
-  KeyCounts counts_;
+  std::unique_ptr<Loader> loader_;    // The loader exists only between BeginLoad and EndLoad.
+  mutable KeyCounts counts_;          // A count may split buckets, which changes no result.
   std::vector<std::string> unsplit_;  // The buckets of these keys may be too large.
   int64_t bytes_ = 0;
   ChangePosition last_change_;
@@ -216,8 +223,8 @@ class DiskEngine final : public Engine {
   // calls of Collect until it is large enough to be worth a seek.
   uint64_t expansion_budget_ = 0;
   uint64_t row_budget_ = 0;  // This is the same for dropped rows.
-  // Lets ScanTombstone resume where a recent call stopped. Each entry maps the (revision, sub-revision) of the last
-  // deletion that a call visited to the key of that deletion.
+  // Lets ScanTombstone resume where a recent call stopped. Each entry maps the (revision, sub-revision) of a
+  // deletion to a key from which it is the first one.
   mutable std::map<std::pair<Revision, uint32_t>, std::string, std::greater<>> stops_;
 
   Revision compacted_ = 0;

@@ -86,6 +86,7 @@ void KeyCounts::Split(std::string_view first, int64_t count, int64_t gone, const
   bucket.weight = bucket.weight - weight;
   Change(bucket);
   Bucket upper{std::string(first), count, gone, bucket.last_deleted, weight, bucket.last_changed};
+  upper.misses = std::exchange(bucket.misses, 0);
   Change(upper);
   group.buckets.insert(group.buckets.begin() + static_cast<ptrdiff_t>(place.at) + 1, std::move(upper));
   SplitGroup(place.group);

@@ -48,6 +48,7 @@ class KeyCounts {
     KeyWeight weight;          // Holds the total size of the bucket's live keys, and how many have a lease.
     int64_t last_changed = 0;  // Holds the revision of the bucket's latest change since startup, or 0.
     bool is_changed = false;   // Is true if the bucket has changed since the last TakeChanged.
+    int misses = 0;  // Counts the scans that have missed the cache since the last complete one. It is not stored.
   };
   struct Place {
     size_t group = 0;
@@ -80,6 +81,7 @@ class KeyCounts {
   // Sets the number of deleted keys in the bucket at `place` to the exact value `gone`. The running count can be too
   // high, because the Remove method counts a key again each time that it is deleted.
   void SetGone(Place place, int64_t gone);
+  void SetMisses(Place place, int misses) { groups_[place.group].buckets[place.at].misses = misses; }
   // Merges small adjacent buckets. Deleted keys normally count toward a bucket's size, but this method first resets
   // that count in each bucket whose deletions all precede revision `horizon`.
   void Join(int64_t horizon);

@@ -122,34 +122,16 @@ void Rows::Drop(std::string_view prefix) {
 }
 
 void Rows::Reuse(std::string_view name, const Work& work) {
-  const std::string prefix = FindDropped(name)->first;
-  const std::string place = RowPlace(state_, prefix);
-  std::vector<std::string> suffixes;
-  const auto describe = [&] {
-    const auto load = [database = database_.shared_from_this(), place](uint64_t) { ReadSuffixes(*database, place); };
-    return CacheMisses::Miss{"rows " + place, load};
-  };
-  database_.ReadOrMiss(
-      work, [&] { suffixes = ReadSuffixes(database_, place); }, describe);
-  dropped_.erase(prefix);
-  for (const std::string& suffix : suffixes) Set(prefix + suffix, {});
-  Set(std::string(kDroppedRow) + prefix, {});
-}
-
-std::vector<std::string> Rows::ReadSuffixes(const DiskDatabase& database, const std::string& place) {
-  std::vector<std::string> suffixes;
-  const std::unique_ptr<rocksdb::Iterator> files =
-      database.Iterate(database.rows_, /*is_point=*/false, /*snapshot=*/nullptr);
-  for (files->Seek(place); files->Valid() && View(files->key()).starts_with(place); files->Next()) {
-    suffixes.emplace_back(View(files->key()).substr(place.size()));
-  }
-  database.Check(files->status());
-  return suffixes;
+  RemoveDropped(FindDropped(name)->first, SIZE_MAX, &Rows::Set, work);
 }
 
 void Rows::Collect(size_t rows_max, const Work& work) {
-  const std::string& prefix = dropped_.begin()->first;
-  std::string& next = dropped_.begin()->second;
+  RemoveDropped(dropped_.begin()->first, rows_max, &Rows::WriteOne, work);
+}
+
+void Rows::RemoveDropped(const std::string& prefix, size_t rows_max, Setter set, const Work& work) {
+  const auto dropped = dropped_.find(prefix);
+  std::string& next = dropped->second;
   const std::string place = RowPlace(state_, prefix);
   bool has_more = false;
   const auto remove = [&] {
@@ -159,14 +141,14 @@ void Rows::Collect(size_t rows_max, const Work& work) {
       next = View(files->key()).substr(place.size() - prefix.size());
       has_more = rows_max-- == 0;
       if (has_more) return;
-      WriteOne(next, {});
+      (this->*set)(next, {});
     }
     database_.Check(files->status());
   };
   database_.ReadOrMiss(work, remove, [&] { return MissAt(RowPlace(state_, next)); });
   if (has_more) return;
-  WriteOne(std::string(kDroppedRow) + prefix, {});
-  dropped_.erase(dropped_.begin());
+  (this->*set)(std::string(kDroppedRow) + prefix, {});
+  dropped_.erase(dropped);
 }
 
 CacheMisses::Miss Rows::MissAt(const std::string& place) const {

@@ -52,7 +52,7 @@ class Rows {
   bool has_dropped() const { return !dropped_.empty(); }
   bool IsDropped(std::string_view name) const { return FindDropped(name) != dropped_.end(); }
   // Removes the rows of the dropped prefix of `name` one by one, so that the prefix can be used again.
-  // A miss leaves all as it was. Requires: IsDropped(name), and the batch is empty.
+  // After a miss, the next call resumes. Requires: IsDropped(name), and the batch is empty.
   void Reuse(std::string_view name, const Work& work);
   // Returns true if there are dropped rows, and no change of a row awaits its commit.
   bool can_collect() const { return has_dropped() && unwritten_.empty() && undo_records_ == 0; }
@@ -64,11 +64,12 @@ class Rows {
  private:
   // Maps each dropped prefix to the name at which its collection continues.
   using Dropped = std::map<std::string, std::string, std::less<>>;
+  using Setter = void (Rows::*)(std::string_view name, std::string_view value);
 
   // Returns the value of the row at each of `places`, which ascend. A row that does not exist has an empty value.
   static std::vector<std::string> ReadAll(const DiskDatabase& database, const std::vector<std::string>& places);
-  // Returns what follows `place` in the places of all rows that begin with it.
-  static std::vector<std::string> ReadSuffixes(const DiskDatabase& database, const std::string& place);
+  // Removes up to `rows_max` rows of the dropped `prefix` through `set`, and the marker after the last of them.
+  void RemoveDropped(const std::string& prefix, size_t rows_max, Setter set, const Work& work);
   Dropped::const_iterator FindDropped(std::string_view name) const;
   CacheMisses::Miss MissAt(const std::string& place) const;
 

@@ -1,11 +1,13 @@
 #include "server/etcd/service/line.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/lease.pb.h"
+#include "server/etcd/service/line_search.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -59,15 +61,6 @@ Error Line::MayRead(const kvsm::Machine& keys, const kvsm::Asker& asker, const s
   return keys.auth().MayRead(asker, kvsm::KeyRange::Of(prefix, EndOf(prefix)));
 }
 
-bool Line::FindFirst(const kvsm::Machine& keys, const std::string& prefix, kvsm::Revision at, mvccpb::KeyValue& first) {
-  RangeRequest request = FirstBelow(prefix);
-  request.set_revision(at);
-  etcdserverpb::RangeResponse response;
-  if (keys.Range(request, response) != Error::kNone || response.kvs_size() == 0) return false;
-  first = response.kvs(0);
-  return true;
-}
-
 void Line::ScanSoon(ServiceContext& context, std::function<bool()> scan) {
   if (!context.turns.Now().is_over() && context.turns.FromCache(std::ref(scan))) return;
   context.turns.Later([scan = std::move(scan)](const kvsm::Slice&) { return !scan(); });
@@ -100,7 +93,7 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
     kvsm::Revision written = 0;  // The key was last written at this revision, or 0 if it is gone.
     bool was_withdrawn = false;
     Error error = Error::kNone;
-    etcdserverpb::RangeResponse before;  // This has the key that directly precedes the waiter's, if there is one.
+    std::optional<mvccpb::KeyValue> before{};  // This is the key that directly precedes the waiter's.
   };
 
   ServiceContext& context() const { return line_.context_; }
@@ -108,11 +101,11 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
   void OnTaken(const kvsm::Reply& reply);
   void Pin();
   void AddClaim(etcdserverpb::RequestOp& op) const;
-  bool WasWithdrawn() const;
+  bool WasWithdrawn();
   void AwaitTurn();
   // Returns false if it has missed the cache, and has done nothing.
   bool CheckTurn();
-  Standing ReadStanding() const;
+  Standing ReadStanding();
   void ActOn(const Standing& standing);
   void Later();
   void EndWatch();
@@ -131,6 +124,7 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
   const std::shared_ptr<RpcControl> call_;
   const kvsm::Asker asker_;
   Done done_;
+  LineSearch search_{prefix_, EndOf(prefix_)};
   Place place_;
   kvsm::Revision claim_ = 0;  // Holds the revision of this call's claim, or 0 while it has none.
   bool is_pinned_ = false;
@@ -261,7 +255,7 @@ bool Line::Waiter::CheckTurn() {
   return true;
 }
 
-Line::Waiter::Standing Line::Waiter::ReadStanding() const {
+Line::Waiter::Standing Line::Waiter::ReadStanding() {
   const kvsm::Machine& keys = context().keys();
   Standing standing{.error = MayRead(keys, asker_, prefix_)};
   if (standing.error != Error::kNone) return standing;
@@ -270,14 +264,8 @@ Line::Waiter::Standing Line::Waiter::ReadStanding() const {
     return {.was_withdrawn = !call_->ended() && WasWithdrawn()};
   }
   standing.written = own.mod_revision;
-  RangeRequest before;
-  before.set_key(prefix_);
-  before.set_range_end(EndOf(prefix_));
-  before.set_max_create_revision(place_.created - 1);
-  before.set_sort_target(RangeRequest::CREATE);
-  before.set_sort_order(RangeRequest::DESCEND);
-  before.set_limit(1);
-  standing.error = keys.Range(before, standing.before);
+  if (keys.HasAlarm(etcdserverpb::CORRUPT)) return {.error = Error::kCorrupt};
+  standing.before = search_.FindBefore(keys, place_.created);
   return standing;
 }
 
@@ -286,14 +274,13 @@ void Line::Waiter::ActOn(const Standing& standing) {
   if (standing.was_withdrawn) return Take();
   if (standing.written == 0) return End({RpcCode::kUnknown, "mutex: session is expired"});
   const kvsm::Revision own_written = standing.written;
-  const etcdserverpb::RangeResponse& response = standing.before;
-  if (response.kvs_size() == 0) {
+  if (!standing.before.has_value()) {
     const bool is_sole_writer = claim_ == place_.created && own_written == claim_;
     if (call_->ended()) return End({RpcCode::kCancelled, ""});
     return is_pinned_ || is_sole_writer ? End({}) : Pin();
   }
   if (line_.dismisses_) return End(StatusOf(Error::kStopped));
-  for (const std::string& key : {response.kvs(0).key(), place_.key}) {
+  for (const std::string& key : {standing.before->key(), place_.key}) {
     WatchWish wish;
     wish.key = key;
     wish.puts = false;
@@ -303,7 +290,7 @@ void Line::Waiter::ActOn(const Standing& standing) {
 
 // Returns true if the key, which is gone, was last claimed by another call that did not pin it. Nobody can then have
 // held and released it, so that call's clean-up has deleted it.
-bool Line::Waiter::WasWithdrawn() const {
+bool Line::Waiter::WasWithdrawn() {
   const kvsm::Machine& keys = context().keys();
   kvsm::VersionView own;
   // A compaction may have removed the evidence. Claiming again is safe, because the call could have arrived later.
@@ -319,8 +306,9 @@ bool Line::Waiter::WasWithdrawn() const {
       high = middle;
     }
   }
-  mvccpb::KeyValue first;
-  return written != claim_ && !(FindFirst(keys, prefix_, written, first) && first.key() == place_.key);
+  if (written == claim_) return false;
+  const std::optional<mvccpb::KeyValue> first = search_.FindFirstAt(keys, written);
+  return !first.has_value() || first->key() != place_.key;
 }
 
 // Not within the hub's call.

@@ -57,9 +57,6 @@ class Line {
   static std::string EndOf(const std::string& prefix);
   // Who is first, or waits, is for those who may read all of it.
   static kvsm::Error MayRead(const kvsm::Machine& keys, const kvsm::Asker& asker, const std::string& prefix);
-  // The first of them by creation, at that revision.
-  static bool FindFirst(const kvsm::Machine& keys, const std::string& prefix, kvsm::Revision at,
-                        mvccpb::KeyValue& first);
   // Runs `scan`, which reads a whole line, now or in the first later time slice that has room. Many calls can become
   // ready in one event loop iteration, and their scans together would delay heartbeats. `scan` returns false if it has
   // missed the cache (kvsm/cache_misses.h), and then runs again.

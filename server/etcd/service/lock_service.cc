@@ -1,10 +1,12 @@
 #include "server/etcd/service/lock_service.h"
 
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "kvsm/api/lock.pb.h"
 #include "server/etcd/service/composed_response.h"
+#include "server/etcd/service/line_search.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -99,13 +101,12 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
     awaits_room_ = !Accepts(0);
     if (awaits_room_) return true;
     const kvsm::Revision now = context_.keys().revision();
-    const kvsm::Revision at = missed_at_ > 0 && missed_at_ >= context_.keys().compact_revision() ? missed_at_ : now;
-    if (!Follow(at, now)) return false;
-    missed_at_ = 0;
+    if (missed_at_ == 0 || missed_at_ < context_.keys().compact_revision()) missed_at_ = now;
+    if (!Follow(missed_at_, now)) return false;
     WatchWish wish;
     wish.key = prefix_;
     wish.range_end = Line::EndOf(prefix_);
-    wish.first = at + 1;
+    wish.first = std::exchange(missed_at_, 0) + 1;
     watch_ = hub_.Begin(std::move(wish), *this);
     return true;
   }
@@ -115,12 +116,10 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
   // Tells of whoever is the first as of `at`. Returns false if it has missed the cache.
   bool Follow(kvsm::Revision at, kvsm::Revision revision) {
     elected_.clear();
-    mvccpb::KeyValue first;
-    bool exists = false;
-    if (!kvsm::CacheMisses::Attempt(context_.keys().work(),
-                                    [&] { exists = Line::FindFirst(context_.keys(), prefix_, at, first); }))
-      return false;
-    if (exists) Tell(first, revision);
+    const kvsm::Machine& keys = context_.keys();
+    std::optional<mvccpb::KeyValue> first;
+    if (!kvsm::CacheMisses::Attempt(keys.work(), [&] { first = search_.FindFirstAt(keys, at); })) return false;
+    if (first.has_value()) Tell(*first, revision);
     return true;
   }
   void Tell(const mvccpb::KeyValue& pair, kvsm::Revision revision) {
@@ -137,6 +136,7 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
   const std::string prefix_;
   const Call call_;
   const kvsm::Asker asker_;
+  LineSearch search_{prefix_, Line::EndOf(prefix_)};
   std::string elected_;
   Watch* watch_ = nullptr;
   kvsm::Revision missed_at_ = 0;  // Unless this is 0, the stream goes on with the leader of this revision.
@@ -251,20 +251,20 @@ void LockService::Proclaim(std::string_view bytes, Call call) {
 void LockService::Leader(std::string_view bytes, Call call) {
   v3electionpb::LeaderRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  const Compose compose = [this, call, name = request.name()](Draft& draft) {
+  const std::string prefix = Line::PrefixOf(request.name());
+  const auto search = std::make_shared<LineSearch>(prefix, Line::EndOf(prefix));
+  const Compose compose = [this, call, prefix, search](Draft& draft) {
     const kvsm::Asker asker = context_.access.Of(*call);
-    const kvsm::Error denied = Line::MayRead(context_.keys(), asker, Line::PrefixOf(name));
+    const kvsm::Error denied = Line::MayRead(context_.keys(), asker, prefix);
     if (denied != kvsm::Error::kNone) return Refuse(*call, denied);
+    std::optional<mvccpb::KeyValue> first = search->FindFirst(context_.keys());
+    if (!first.has_value()) return call->Finish(kNobodyElected);
     v3electionpb::LeaderResponse response;
-    if (!Line::FindFirst(context_.keys(), Line::PrefixOf(name), 0, *response.mutable_kv())) {
-      return call->Finish(kNobodyElected);
-    }
+    *response.mutable_kv() = *std::move(first);
     draft.Append(response);
   };
-  const auto reply = [this, call, compose, prefix = Line::PrefixOf(request.name())] {
-    mvccpb::KeyValue first;
-    const auto probe = [&] { Line::FindFirst(context_.keys(), prefix, 0, first); };
-    if (!context_.keys().is_in_memory() && !kvsm::CacheMisses::Attempt(context_.keys().work(), probe)) return false;
+  const auto reply = [this, call, compose, search] {
+    if (!kvsm::CacheMisses::Attempt(context_.keys().work(), [&] { search->FindFirst(context_.keys()); })) return false;
     ReplyWith(context_, call, compose);
     return true;
   };
