@@ -148,6 +148,8 @@ constexpr Promise kAll[] = {
      "zk: old session refused"},
     {"After a recovery, no lock passes on while its holder relies on it", kMember, "LockOutlastsRecovery",
      "zk: lock after a recovery"},
+    {"A repeated forced start ends the sessions, even if it is interrupted", kMember, "ForcedStartEndsSessions",
+     "repeated forcing interrupted"},
     {"Ephemeral znodes disappear with their session", kMember, "ZnodesMatchModel", "zk: ephemeral expired"},
     {"Emptied containers and expired TTL nodes are removed", kMember, "Liveness", "zk: container or TTL gone"},
     {"Watches fire, and one-shot ones report what they missed while disconnected", kMember, "WatchesExact",

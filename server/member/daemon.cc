@@ -19,6 +19,7 @@
 #include "server/member/networks.h"
 #include "server/member/refusals.h"
 #include "server/member/service_options.h"
+#include "server/member/session_ending.h"
 #include "server/member/space_guard.h"
 #include "server/member/zookeeper_port.h"
 #include "server/rpc/reflection.h"
@@ -229,6 +230,7 @@ Daemon::~Daemon() {
   publication_.Stop();
   parts_.reset();
   zookeeper_.reset();
+  session_ending_.reset();
   node_ = nullptr;
   running_.reset();
 }
@@ -288,13 +290,19 @@ absl::Status Daemon::OpenNode() {
     return parts_ != nullptr ? parts_->members.StoreAddresses() : absl::UnavailableError("this member is not running");
   });
   services_.Attach(*space_guard_, *this, env_.entropy().Draw());
+  session_ending_ = std::make_unique<SessionEnding>(
+      SessionEnding::Member{env_.scheduler(), settings_, seldom_, book_, machine_, services_, publication_, *node_});
+  node_->FilterMessages([this](const Envelope& envelope) {
+    const bool is_held_back = session_ending_ != nullptr && session_ending_->is_awaited();
+    return !is_held_back && (may_send_ == nullptr || may_send_(envelope));
+  });
   return absl::OkStatus();
 }
 
 absl::Status Daemon::OpenZooKeeperPort() {
   if (!settings_.zookeeper.is_enabled()) return absl::OkStatus();
   auto port = ZooKeeperPort::Open({env_, settings_, seldom_, machine_, services_, *node_, publication_,
-                                   [this] { return CheckSpace(*node_, machine_).ok(); }},
+                                   *session_ending_, [this] { return CheckSpace(*node_, machine_).ok(); }},
                                   clients_);
   if (!port.ok()) return port.status();
   zookeeper_ = *std::move(port);
@@ -346,7 +354,7 @@ void Daemon::OnPublished() {
 
 void Daemon::AnnounceReadiness() {
   if (is_stopping_) return;
-  if (zookeeper_ != nullptr && !zookeeper_->WhyStarting().empty()) {
+  if (session_ending_->is_awaited() || (zookeeper_ != nullptr && !zookeeper_->WhyStarting().empty())) {
     env_.scheduler().RunAfter(kReadinessPollMicros, lifetime_.Guard([this] { AnnounceReadiness(); }));
     return;
   }

@@ -38,6 +38,7 @@
 
 namespace lockstep::runtime {
 
+class SessionEnding;
 class ZooKeeperPort;
 
 class Daemon final : private SideChannel {
@@ -116,9 +117,7 @@ class Daemon final : private SideChannel {
   void RequireVersion(uint32_t version) override {
     if (node_ != nullptr) node_->RequireApplicationVersion(version);
   }
-  void FilterMessages(const std::function<bool(const Envelope&)>& may_send) override {
-    if (node_ != nullptr) node_->FilterMessages(may_send);
-  }
+  void FilterMessages(const std::function<bool(const Envelope&)>& may_send) override { may_send_ = may_send; }
 
   MemberEnvironment& env_;
   const std::unique_ptr<MemberData> data_;
@@ -128,6 +127,7 @@ class Daemon final : private SideChannel {
   const std::function<void()> ready_;
   const std::function<void(const absl::Status&)> stopped_;
   bool is_stopping_ = false;
+  std::function<bool(const Envelope&)> may_send_;  // Holds the filter of the services, if they have one.
   Lifetime lifetime_;
 
   KvMachine machine_;
@@ -155,6 +155,7 @@ class Daemon final : private SideChannel {
   std::unique_ptr<RunningNode> running_;
   Group* node_ = nullptr;                   // It belongs to `running_`, and is null while that starts or stops.
   std::unique_ptr<Consensus> space_guard_;  // The services reach the node through it.
+  std::unique_ptr<SessionEnding> session_ending_;
   std::unique_ptr<ZooKeeperPort> zookeeper_;
   std::unique_ptr<Parts> parts_;
   // Last: what they do uses the others.

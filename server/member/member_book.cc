@@ -43,6 +43,11 @@ void MemberBook::KeepHasLog(Completion done) {
   });
 }
 
+void MemberBook::ForgetSessionsToEnd(Completion done) {
+  record_.has_sessions_to_end = false;
+  writer_.Unmark(&MemberRecord::has_sessions_to_end, std::move(done));
+}
+
 bool MemberBook::IsReplaying(const State& state) const {
   return state.applied_index < std::min(replay_end_, state.log.last_index()) ||
          machine_.state()->members().last_number() < record_.self.number;

@@ -49,6 +49,8 @@ class MemberBook {
   // Records that `member/` holds the files of a node that has begun to take part. If that is known already, `done` is
   // called at once.
   void KeepHasLog(Completion done);
+  // Removes the marker of `has_sessions_to_end`.
+  void ForgetSessionsToEnd(Completion done);
   // Works like KeepHasLog, but blocks. Fails on a disk error.
   absl::Status KeepHasLogNow();
   // Records durably that the cluster is about to have users or roles, because no response may depend on them before

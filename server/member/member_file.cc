@@ -19,7 +19,9 @@ constexpr const char* kName = "member.json";
 constexpr const char* kRemovalName = "removed";
 // A Marker is an empty file of MarkFlag, with the flag that it stands for.
 using Marker = std::pair<const char*, bool MemberRecord::*>;
-constexpr Marker kMarkers[] = {{"has-users", &MemberRecord::has_users}, {"has-log", &MemberRecord::has_log}};
+constexpr Marker kMarkers[] = {{"has-users", &MemberRecord::has_users},
+                               {"has-log", &MemberRecord::has_log},
+                               {"has-sessions-to-end", &MemberRecord::has_sessions_to_end}};
 // Programs that do not know znodes would skip their commands in the log. They require the first key, so the file has
 // the second one instead once the state has znodes.
 constexpr const char* kClusterKey = "cluster_id";
@@ -28,6 +30,12 @@ constexpr const char* kClusterKeyWithZnodes = "cluster_id_with_znodes";
 constexpr const char* kChecksumKey = "crc32c";
 
 std::string PathIn(const std::string& folder) { return absl::StrCat(folder, "/", kName); }
+
+const char* MarkerName(bool MemberRecord::*flag) {
+  const auto* const marker = std::ranges::find(kMarkers, flag, &Marker::second);
+  LOCKSTEP_CHECK(marker != std::end(kMarkers));
+  return marker->first;
+}
 
 Json ToJson(NodeId id) { return Json::array({id.number, id.incarnation}); }
 
@@ -102,9 +110,12 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
 }
 
 absl::Status MarkFlag(MemberEnvironment& env, const std::string& folder, bool MemberRecord::*flag) {
-  const auto* const marker = std::ranges::find(kMarkers, flag, &Marker::second);
-  LOCKSTEP_CHECK(marker != std::end(kMarkers));
-  return env.WriteFile(folder, marker->first, "");
+  return env.WriteFile(folder, MarkerName(flag), "");
+}
+
+absl::Status UnmarkFlag(Files& files, bool MemberRecord::*flag) {
+  const absl::Status status = RemoveIfPresent(files, MarkerName(flag));
+  return status.ok() ? files.SyncDirectory("") : status;
 }
 
 absl::Status RecordRemoval(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {

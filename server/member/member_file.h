@@ -29,6 +29,8 @@ struct MemberRecord {
   bool has_users = false;   // True once this member has applied a change of users or roles.
   bool has_log = false;     // True once `member/` holds a node that takes part.
   bool has_znodes = false;  // True once the state has znodes. Programs that do not know them cannot read the file then.
+  // This is true from a start that ignores --force-new-cluster until session_ending.h is done. Only a marker stores it.
+  bool has_sessions_to_end = false;
 
   // Holds the members of `addresses` that have been added, and are not known to have started.
   std::set<NodeId> awaited;
@@ -42,9 +44,11 @@ struct MemberRecord {
 absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& env, const std::string& folder);
 // Replaces the file, durably. Makes the folder if need be. Errors: those of the disk.
 absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
-// Durably creates the empty file that makes ReadMemberFile set `flag`, which is `has_users` or `has_log`. That works on
-// a full disk too, and outlasts the return of an older member file. Errors: those of the disk.
+// Durably creates the empty file that makes ReadMemberFile set `flag`: `has_users`, `has_log` or `has_sessions_to_end`.
+// That works on a full disk too, and outlasts the return of an older member file. Errors: those of the disk.
 absl::Status MarkFlag(MemberEnvironment& env, const std::string& folder, bool MemberRecord::*flag);
+// Durably removes that file, if it exists. `files` is rooted at its folder. Errors: those of the disk.
+absl::Status UnmarkFlag(Files& files, bool MemberRecord::*flag);
 
 // Creates the file `removed`, which says that the member of `record` has been removed. Errors: those of the disk.
 absl::Status RecordRemoval(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);

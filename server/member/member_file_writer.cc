@@ -21,20 +21,25 @@ absl::Status MemberFileWriter::status() const {
 }
 
 void MemberFileWriter::Mark(bool MemberRecord::*flag, Completion done) {
-  RunInBackground([&env = env_, folder = folder_, flag] { return MarkFlag(env, folder, flag); },
+  RunInBackground([&env = env_, folder = folder_, flag](Files&) { return MarkFlag(env, folder, flag); },
                   lifetime_.Guard(std::move(done)));
 }
 
-void MemberFileWriter::RunInBackground(std::function<absl::Status()> work, const Completion& done) {
+void MemberFileWriter::Unmark(bool MemberRecord::*flag, Completion done) {
+  RunInBackground([flag](Files& files) { return UnmarkFlag(files, flag); }, lifetime_.Guard(std::move(done)));
+}
+
+void MemberFileWriter::RunInBackground(std::function<absl::Status(Files&)> work, const Completion& done) {
   if (!files_.ok()) files_ = env_.OpenDirectory(folder_);
-  if (files_.ok()) return (*files_)->RunInBackground(std::move(work), done);
+  if (files_.ok()) return (*files_)->RunInBackground(std::bind_front(std::move(work), std::ref(**files_)), done);
   env_.scheduler().RunAfter(0, [done, status = files_.status()] { done(status); });
 }
 
 void MemberFileWriter::Write() {
   writing_ = std::exchange(waiting_, {});
-  RunInBackground([&env = env_, folder = folder_, record = record_] { return WriteMemberFile(env, folder, record); },
-                  lifetime_.Guard([this](const absl::Status& status) { OnWritten(status); }));
+  RunInBackground(
+      [&env = env_, folder = folder_, record = record_](Files&) { return WriteMemberFile(env, folder, record); },
+      lifetime_.Guard([this](const absl::Status& status) { OnWritten(status); }));
 }
 
 void MemberFileWriter::OnWritten(const absl::Status& status) {

@@ -30,18 +30,20 @@ class MemberFileWriter {
   void Save(Completion done);
   // Starts to store the marker file of `flag`, which stands in for a record that could not be written.
   void Mark(bool MemberRecord::*flag, Completion done);
+  // Starts to remove the marker file of `flag`.
+  void Unmark(bool MemberRecord::*flag, Completion done);
   // Returns Unavailable while a write is unfinished, and otherwise the result of the last one.
   absl::Status status() const;
 
  private:
-  void RunInBackground(std::function<absl::Status()> work, const Completion& done);
+  void RunInBackground(std::function<absl::Status(Files&)> work, const Completion& done);
   void Write();
   void OnWritten(const absl::Status& status);
 
   MemberEnvironment& env_;
   const std::string folder_;
   const MemberRecord& record_;
-  // Only its background thread is used. It is opened at the start, because opening waits for the disk.
+  // Only background work uses it. It is opened at the start, because opening waits for the disk.
   absl::StatusOr<std::unique_ptr<Files>> files_;
   std::vector<Completion> writing_;  // These wait for the write that is under way.
   std::vector<Completion> waiting_;  // These need another write after that one.

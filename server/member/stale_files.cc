@@ -12,7 +12,8 @@ namespace {
 
 // The member file, with its markers, keeps a start from using the files before it, and the stamp does so for the rest.
 constexpr const char* kStaleNames[] = {"keys",      "keys.gone",   kRestoreDirectory, kRestoreStateFile,
-                                       "has-users", "member.json", "has-log",         "removed"};
+                                       "has-users", "member.json", "has-log",         "has-sessions-to-end",
+                                       "removed"};
 constexpr int kStaleDirectoriesMax = 1000;
 
 // Returns the first unused name. It syncs the used directories, because a crash may have interrupted a move into one.

@@ -123,9 +123,12 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
     return std::exchange(record.was_forced, false) ? WriteMemberFile(env, settings.data_dir, record) : absl::OkStatus();
   }
   if (record.was_forced) {
+    record.has_sessions_to_end = true;
+    const absl::Status marked = MarkFlag(env, settings.data_dir, &MemberRecord::has_sessions_to_end);
+    if (!marked.ok()) return marked;
     log.Warn(
         "--force-new-cluster was already applied by an earlier start, and is ignored: remove it from the "
-        "command line once this member is ready. If a majority is lost again, start once without it, and then with it");
+        "command line. If a majority is lost again, start once without it, and then with it");
     return absl::OkStatus();
   }
   NodeDirectory directory(env, settings);

@@ -53,10 +53,7 @@ ZooKeeperPort::ZooKeeperPort(const Member& member)
     : member_(member),
       poll_timer_(member.env.scheduler()),
       stall_(ApplyStall::kTimeoutsBeforeDismissal * member.settings.election_timeout_micros),
-      stall_timer_(member.env.scheduler()),
-      must_end_sessions_(member.settings.forces_new_cluster &&
-                         member.node.state().configuration().voters == NodeSet{member.node.state().id}),
-      ending_timer_(member.env.scheduler()) {}
+      stall_timer_(member.env.scheduler()) {}
 
 absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member& member, ClientServers& clients) {
   zookeeper::Options options = member.settings.zookeeper.options;
@@ -93,32 +90,6 @@ void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
   member_.store.SetLeaderChanged([this] { server_->OnLeaderChanged(); });
   poll_timer_.Set(0, [this] { Poll(); });
   stall_timer_.Set(0, [this] { PollStall(); });
-  if (must_end_sessions_) EndSessions();
-}
-
-void ZooKeeperPort::EndSessions() {
-  const auto retry = [this] { ending_timer_.Set(member_.settings.heartbeat_micros, [this] { EndSessions(); }); };
-  const bool has_caught_up = member_.publication.is_done();
-  if (has_caught_up && state() == nullptr) {
-    must_end_sessions_ = false;
-    return;
-  }
-  if (!has_caught_up || state()->is_in_transaction()) return retry();
-  std::vector<std::string> batches = ender_.NextBatches(*state());
-  must_end_sessions_ = !batches.empty();
-  if (!must_end_sessions_) return;
-  if (!WhyUnableToWrite().empty()) return retry();
-  member_.seldom.Warn(
-      "ending ZooKeeper's sessions",
-      {{"why",
-        "--force-new-cluster is set, so these files may be an older copy: remove the flag once this member is ready"}});
-  const auto left = std::make_shared<size_t>(batches.size());
-  for (std::string& batch : batches) {
-    Submit(std::move(batch), [this, left, retry](bool is_applied) {
-      if (is_applied) ender_.OnApplied();
-      if (--*left == 0) retry();
-    });
-  }
 }
 
 void ZooKeeperPort::ServeAdmin(const std::string& path, const std::shared_ptr<HttpReply>& reply) {
@@ -187,17 +158,13 @@ int64_t ZooKeeperPort::election_timeout_micros() const {
 }
 
 std::string ZooKeeperPort::WhyUnavailable() const {
-  std::string why = WhyUnableToWrite();
-  return why.empty() && must_end_sessions_ ? "--force-new-cluster is ending the former sessions" : why;
-}
-
-std::string ZooKeeperPort::WhyUnableToWrite() const {
   const kvsm::Machine& machine = *member_.machine.state();
   if (machine.HasAlarm(etcdserverpb::CORRUPT)) {
     return "the CORRUPT alarm is active: replace the corrupt member, then run 'etcdctl alarm disarm'";
   }
   if (member_.node.state().leader == kNoNode) return "this member has no leader";
   if (!member_.publication.is_done() || !member_.store.is_open()) return "this member is catching up";
+  if (member_.ending.is_pending()) return "--force-new-cluster is ending the former sessions";
   if (stall_.is_stalled()) return "this member does not apply what the others have committed: check its disk";
   if (machine.cluster_version() >= needed_cluster_version()) return "";
   return absl::StrCat("ZooKeeper's protocol", member_.settings.zookeeper.options.has_sasl() ? " with SASL" : "",
@@ -235,7 +202,7 @@ zookeeper::ReplicaStatus ZooKeeperPort::status() const {
           .mode = ModeOf(state),
           .server_id = state.id.number,
           .allows_sasl = member_.machine.state()->cluster_version() >= kvsm::kClusterVersionSasl,
-          .is_readable = member_.publication.is_done() && !must_end_sessions_};
+          .is_readable = member_.publication.is_done() && !member_.ending.is_pending()};
 }
 
 zookeeper::ReplicaHealth ZooKeeperPort::health() const {

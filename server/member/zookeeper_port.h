@@ -17,8 +17,8 @@
 #include "server/common/apply_stall.h"
 #include "server/member/client_servers.h"
 #include "server/member/environment.h"
-#include "server/member/former_sessions.h"
 #include "server/member/publication.h"
+#include "server/member/session_ending.h"
 #include "server/member/settings.h"
 #include "server/store/kv_machine.h"
 #include "server/store/replicated_store.h"
@@ -39,6 +39,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
     ReplicatedStore& store;
     Group& node;
     const Publication& publication;
+    const SessionEnding& ending;
     std::function<bool()> has_disk_space;
   };
 
@@ -79,15 +80,11 @@ class ZooKeeperPort final : public zookeeper::Replica {
   // Runs once per election timeout.
   void Poll();
   void PollStall();
-  // Ends all sessions, and clears `must_end_sessions_` once that has been applied.
-  void EndSessions();
   void WarnIfHalfProtected();
   void WarnIfRecovering();
   uint32_t needed_cluster_version() const;
   // Returns the reason why new connections are refused, or an empty string.
   std::string WhyUnavailable() const;
-  // Returns the reason why this member cannot write znodes, or an empty string.
-  std::string WhyUnableToWrite() const;
 
   const Member member_;
   Timer poll_timer_;
@@ -99,10 +96,6 @@ class ZooKeeperPort final : public zookeeper::Replica {
   bool is_half_protected_ = false;
   bool is_recovering_ = false;
   bool has_started_ = false;
-  // An only voter would serve at once after ignoring a repeated --force-new-cluster, although it may be an older copy.
-  bool must_end_sessions_;
-  SessionEnder ender_;
-  Timer ending_timer_;
   Lifetime lifetime_;
   std::unique_ptr<zookeeper::Server> server_;
   std::unique_ptr<Executor> worker_;  // The first blocking call creates it.

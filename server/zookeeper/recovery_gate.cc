@@ -24,6 +24,12 @@ void RecoveryGate::OnSessionEnded(znodes::SessionId session) {
   barred_.erase(session);
 }
 
+void RecoveryGate::BarAll(const znodes::State& state) {
+  state.VisitSessions([this](const znodes::SessionRow& session) {
+    if (!znodes::IsFormer(session)) Bar(session.id);
+  });
+}
+
 std::optional<znodes::Open> FitStandIn(const znodes::State& state, int32_t timeout_millis_max) {
   const std::optional<znodes::SessionRow> stand_in = state.FindSession(znodes::kStandIn.id);
   if (!stand_in.has_value() || stand_in->timeout_millis == timeout_millis_max) return std::nullopt;

@@ -26,8 +26,9 @@ class RecoveryGate {
 
   // Records that the client of `session`, which exists, has seen writes that the cluster lacks. The members' files have
   // then been rolled back, and the session must not be resumed even when later writes have reached the client's zxid.
-  // The same holds for every session that exists when a recovery opens its stand-in.
   void Bar(znodes::SessionId session) { barred_.insert(session); }
+  // Bars the sessions that exist when a recovery opens its stand-in.
+  void BarAll(const znodes::State& state);
   bool IsBarred(znodes::SessionId session) const { return barred_.contains(session); }
 
  private:

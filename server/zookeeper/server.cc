@@ -367,9 +367,7 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
   if (owner == znodes::kRecoveryOwner) {
     // The sessions end one by one, and a waiter must not see the holder's node go before its own session has ended.
     CloseSessionConnections(absl::UnavailableError("a start with --force-new-cluster is ending all sessions"));
-    replica_.state()->VisitSessions([this](const znodes::SessionRow& session) {
-      if (!znodes::IsFormer(session)) context_.gate.Bar(session.id);
-    });
+    context_.gate.BarAll(*replica_.state());
     FindFormerSessions();
   }
   const bool is_own = owner == context_.batcher.owner();

@@ -40,8 +40,9 @@ Tuning DrawTuning(const World& world) {
   if (scenario.fault_ppm[Fault::kClockDrift] != 0) tuning.drift_ppm_max = 50'000;
   tuning.old_release_version = choices.Below(2) == 0 ? kvsm::kClusterVersionAuth : kvsm::kClusterVersionChecks;
   // Several learners need the newest release on all members.
-  tuning.has_observers = scenario.fault_ppm[Fault::kMembership] != 0 &&
-                         scenario.fault_ppm[Fault::kVersionChange] == 0 && choices.Below(3) == 2;
+  tuning.has_observers = scenario.fault_ppm[Fault::kVersionChange] == 0 &&
+                         ((scenario.fault_ppm[Fault::kMembership] != 0 && choices.Below(3) == 2) ||
+                          scenario.fault_ppm[Fault::kForceNewCluster] != 0);
   if (!suspends && choices.Below(2) == 0) return tuning;
   const auto some_servers = static_cast<ServerSet>(choices.Below(1 << kServersMax) << 1) | Only(1);
   const auto all_servers = static_cast<ServerSet>(((1 << kServersMax) - 1) << 1);

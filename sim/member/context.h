@@ -9,6 +9,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "server/zookeeper/options.h"
 #include "sim/history.h"
@@ -41,6 +42,8 @@ struct ClusterRecord {
   std::shared_ptr<const znodes::model::Model> imported_znodes;
   bool import_lacks_writes = false;
   int forced_starts = 0;  // Counts the starts of its members with --force-new-cluster.
+  // Holds the ZooKeeper sessions that existed whenever its only voter started again with that flag.
+  std::vector<int64_t> forced_out_sessions{};
 
   History history{0};
   int64_t newest_revision = 0;                // Holds the highest revision that a client has seen.

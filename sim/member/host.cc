@@ -1,10 +1,13 @@
 #include "sim/member/host.h"
 
 #include <algorithm>
+#include <iterator>
+#include <span>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/znodes/recovered_sessions.h"
 #include "kvsm/znodes/state.h"
 #include "nlohmann/json.hpp"
 #include "server/member/daemon.h"
@@ -59,7 +62,7 @@ void Host::Retire() {
   disk_ = std::make_shared<MemoryDisk>();
   restore_.End();
   expectation_ = Expectation::kNone;
-  has_exited_as_expected_ = was_ready_ = is_forcing_ = was_started_with_force_ = false;
+  has_exited_as_expected_ = was_ready_ = is_forcing_ = was_started_with_force_ = interrupts_force_ = false;
   used_disk_engine_.reset();
   stable_index_ = 0;
   stable_revision_ = stable_zxid_ = 0;
@@ -195,6 +198,9 @@ void Host::OnStarted() {
   node_id_ = record.self;
   restore_.End();
   if (is_forcing_ || !settings.keeps_on_disk) mistakes_.ForgetTables();
+  if (settings.forces_new_cluster && was_started_with_force_ && !is_forcing_) OnForceRepeated();
+  last_sessions_.clear();
+  forced_out_count_ = cluster_->forced_out_sessions.size();
   if (std::exchange(is_forcing_, false)) {
     context_.Reach(Goal::kForced);
     // Operators sometimes forget to remove --force-new-cluster afterwards.
@@ -205,6 +211,33 @@ void Host::OnStarted() {
     context_.Reach(settings.keeps_on_disk ? Goal::kSwitchedToDisk : Goal::kSwitchedToMemory);
   }
   if (started_callback_ != nullptr) context_.tasks.RunAfter(0, started_callback_);
+}
+
+void Host::OnForceRepeated() {
+  const Configuration& configuration = state()->configuration();
+  if (configuration.joint() || configuration.voters != NodeSet{node_id_}) return;
+  std::ranges::copy(last_sessions_, std::back_inserter(cluster_->forced_out_sessions));
+  if (!std::exchange(interrupts_force_, false)) return;
+  line_.forces_new_cluster = false;
+  context_.tasks.RunAfter(world_.choices.Between(0, context_.pace_micros() / 2), [this] {
+    if (!is_listening() || is_ready_) return;
+    context_.Reach(Goal::kRepeatedForceInterrupted);
+    Stop();
+  });
+}
+
+// No session can end during the alarm CORRUPT, but no client is served either.
+void Host::CheckSessionsEnded() {
+  const znodes::State* const znodes = store()->znodes();
+  if (znodes == nullptr || store()->HasAlarm(etcdserverpb::CORRUPT)) return;
+  for (const int64_t session : std::span(cluster_->forced_out_sessions).first(forced_out_count_)) {
+    // Nobody can resume a session that the first forced start has disowned.
+    const std::optional<znodes::SessionRow> row = znodes->FindSession(session);
+    if (!row.has_value() || znodes::IsFormer(*row)) continue;
+    return Fail("ForcedStartEndsSessions",
+                absl::StrCat("the member is ready with the session ", absl::Hex(session),
+                             ", which existed when the only voter started with --force-new-cluster"));
+  }
 }
 
 void Host::CheckIdentity(uint64_t cluster_id) {
@@ -222,6 +255,7 @@ void Host::OnReady() {
     return Fail("ForgetfulMemberRefused", "a member whose directory lacks what it had acknowledged is ready");
   }
   is_ready_ = was_ready_ = true;
+  CheckSessionsEnded();
   const runtime::ZooKeeperPort* const port = server()->daemon()->zookeeper();
   if (port == nullptr || state()->leader == kNoNode) return;
   const zookeeper::ReplicaStatus status = port->status();
@@ -346,6 +380,9 @@ void Host::CheckVersion() {
 
 void Host::StopProgram() {
   if (process_->has_exited()) OnFailure(absl::InternalError(program_->last_error));
+  if (was_started_with_force_ && store() != nullptr && store()->znodes() != nullptr) {
+    store()->znodes()->VisitSessions([this](const znodes::SessionRow& row) { last_sessions_.push_back(row.id); });
+  }
   program_.reset();
 }
 

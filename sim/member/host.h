@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "core/state.h"
@@ -63,6 +64,8 @@ class Host final : public Supervisor {
   // Starts the member with --force-new-cluster as the only member of `cluster`. Requires: can_be_stopped().
   // If `copy` is not null, it first takes the place of the disk.
   void ForceNewCluster(ClusterRecord& cluster, std::shared_ptr<runtime::MemoryDisk> copy = nullptr);
+  // Stops the next process with --force-new-cluster soon after it has started, and removes that flag.
+  void InterruptRepeatedForce() { interrupts_force_ = true; }
   // Kills the process and starts the next one on `disk`. Returns the previous disk.
   std::shared_ptr<runtime::MemoryDisk> SwapDisk(std::shared_ptr<runtime::MemoryDisk> disk);
   FileMistakes& mistakes() { return mistakes_; }
@@ -130,7 +133,9 @@ class Host final : public Supervisor {
   void MoveRestoredMember();
   void RunServer();
   void OnStarted();
+  void OnForceRepeated();
   void OnReady();
+  void CheckSessionsEnded();
   void OnFailure(const absl::Status& why);
   void CheckIdentity(uint64_t cluster_id);
   void MaybeLinger();
@@ -157,6 +162,8 @@ class Host final : public Supervisor {
   bool was_ready_ = false;
   bool is_forcing_ = false;
   bool was_started_with_force_ = false;
+  bool interrupts_force_ = false;
+  std::vector<int64_t> last_sessions_;  // The last process that had the forced flag has ended with these sessions.
   NodeId node_id_;
   Index stable_index_ = 0;
   int64_t stable_revision_ = 0;
@@ -164,6 +171,7 @@ class Host final : public Supervisor {
 
   // These fields describe the current process.
   std::unique_ptr<Program> program_;
+  size_t forced_out_count_ = 0;  // Holds the size of ClusterRecord::forced_out_sessions when the process had started.
   bool is_ready_ = false;
   bool is_stopping_ = false;
 };

@@ -129,6 +129,25 @@ class RecoveryTest(unittest.TestCase):
             member.call_until_answered("maintenance/alarm", {"action": "DEACTIVATE", **alarm})
             self.assertEqual(self.resume(cluster, holder), 0)
 
+    def test_a_start_without_the_flag_ends_the_sessions_that_a_forced_one_has_left(self):
+        with ensemble.lockstep(["memory"], SHORT_SESSIONS) as cluster:
+            member, alarm = cluster.members[0], {"memberID": "7", "alarm": "CORRUPT"}
+            member.kill()
+            member.flags["force-new-cluster"] = "true"
+            cluster.start_all()
+            holder = self.open_session(cluster)
+            # The alarm keeps the next start from ending the sessions.
+            member.call_until_answered("maintenance/alarm", {"action": "ACTIVATE", **alarm})
+            killed = time.monotonic()
+            member.kill()
+            member.start()
+            member.kill()
+            del member.flags["force-new-cluster"]
+            member.start()
+            member.call_until_answered("maintenance/alarm", {"action": "DEACTIVATE", **alarm})
+            self.assertEqual(self.resume(cluster, holder), 0)
+            self.assert_lock_passes_on_late(cluster, killed)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -390,10 +390,10 @@ lockstep_library(lockstep.server.etcd.service.service
   DIRECTORY server/etcd/service
   SOURCES access.cc auth_service.cc capacities.cc cluster_service.cc cluster_versions.cc composed_response.cc
     context.cc corruption_check.cc dismissal.cc draft.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc
-    leader_duties.cc leaderless.cc lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc
-    parsed_request.cc passwords.cc prefetcher.cc quota.cc quota_keeper.cc range_stream.cc request_checks.cc
-    reservation_line.cc response_budget.cc service_call.cc services.cc slice_scheduler.cc snapshot_stream.cc
-    submitter.cc watch_hub.cc watch_service.cc
+    leader_duties.cc leaderless.cc lease_service.cc line.cc line_search.cc lock_service.cc long_writes.cc
+    maintenance_service.cc parsed_request.cc passwords.cc prefetcher.cc quota.cc quota_keeper.cc range_stream.cc
+    request_checks.cc reservation_line.cc response_budget.cc service_call.cc services.cc slice_scheduler.cc
+    snapshot_stream.cc submitter.cc watch_hub.cc watch_service.cc
   PARTS 2
   LINKS absl::function_ref absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes
@@ -404,8 +404,8 @@ lockstep_library(lockstep.server.etcd.service.service
     pkg:nlohmann_json)
 lockstep_library(lockstep.kvsm.disk.disk
   DIRECTORY kvsm/disk
-  SOURCES batches.cc bulk_rows.cc collector.cc cursors.cc database.cc deletions.cc disk_engine.cc garbage.cc
-    key_cache.cc key_counts.cc loader.cc prefetch.cc records.cc rows.cc tombstones.cc
+  SOURCES batches.cc buckets.cc bulk_rows.cc collector.cc cursors.cc database.cc deletions.cc disk_engine.cc
+    garbage.cc key_cache.cc key_counts.cc loader.cc prefetch.cc records.cc rows.cc tombstones.cc
   PARTS 1
   LINKS absl::cleanup absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core
     lockstep.kvsm.kvsm lockstep.runtime.rocks.rocks lockstep.runtime.runtime pkg:rocksdb)
@@ -485,9 +485,9 @@ lockstep_library(lockstep.server.member.member
     monitoring/node_monitor.cc monitoring/pages.cc monitoring/service_monitor.cc monitoring/vitals.cc networks.cc
     publication.cc recovery_plan.cc refusals.cc restore/backup_file.cc restore/etcd_advice.cc restore/etcd_replay.cc
     restore/restore.cc restore/restore_finish.cc restore/restored_member.cc restore/zookeeper_export.cc
-    restore/zookeeper_import.cc service_options.cc space_guard.cc stale_files.cc stored_state.cc survivor.cc
-    zookeeper_port.cc
-  PARTS 2
+    restore/zookeeper_import.cc service_options.cc session_ending.cc space_guard.cc stale_files.cc stored_state.cc
+    survivor.cc zookeeper_port.cc
+  PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
     lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
@@ -688,7 +688,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto
     kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto
     kvsm/api/permission.proto kvsm/api/reflection.proto kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto
-    kvsm/api/watch.proto kvsm/disk/batches.cc kvsm/disk/bulk_rows.cc kvsm/disk/collection_delay.h
+    kvsm/api/watch.proto kvsm/disk/batches.cc kvsm/disk/buckets.cc kvsm/disk/bulk_rows.cc kvsm/disk/collection_delay.h
     kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc kvsm/disk/cursors.h kvsm/disk/database.cc
     kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h
     kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc kvsm/disk/key_cache.h
@@ -879,18 +879,19 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
     server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
     server/etcd/service/lease_service.h server/etcd/service/line.cc server/etcd/service/line.h
-    server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
-    server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
-    server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
-    server/etcd/service/parsed_request.cc server/etcd/service/parsed_request.h server/etcd/service/passwords.cc
-    server/etcd/service/passwords.h server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h
-    server/etcd/service/quota.cc server/etcd/service/quota.h server/etcd/service/quota_keeper.cc
-    server/etcd/service/quota_keeper.h server/etcd/service/range_index.h server/etcd/service/range_stream.cc
-    server/etcd/service/range_stream.h server/etcd/service/request_checks.cc server/etcd/service/request_checks.h
-    server/etcd/service/reservation_line.cc server/etcd/service/reservation_line.h
-    server/etcd/service/response_budget.cc server/etcd/service/response_budget.h server/etcd/service/service_call.cc
-    server/etcd/service/service_call.h server/etcd/service/service_observer.h server/etcd/service/services.cc
-    server/etcd/service/services.h server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
+    server/etcd/service/line_search.cc server/etcd/service/line_search.h server/etcd/service/lock_service.cc
+    server/etcd/service/lock_service.h server/etcd/service/long_writes.cc server/etcd/service/long_writes.h
+    server/etcd/service/maintenance_service.cc server/etcd/service/maintenance_service.h
+    server/etcd/service/member_id.h server/etcd/service/options.h server/etcd/service/parsed_request.cc
+    server/etcd/service/parsed_request.h server/etcd/service/passwords.cc server/etcd/service/passwords.h
+    server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h server/etcd/service/quota.cc
+    server/etcd/service/quota.h server/etcd/service/quota_keeper.cc server/etcd/service/quota_keeper.h
+    server/etcd/service/range_index.h server/etcd/service/range_stream.cc server/etcd/service/range_stream.h
+    server/etcd/service/request_checks.cc server/etcd/service/request_checks.h server/etcd/service/reservation_line.cc
+    server/etcd/service/reservation_line.h server/etcd/service/response_budget.cc
+    server/etcd/service/response_budget.h server/etcd/service/service_call.cc server/etcd/service/service_call.h
+    server/etcd/service/service_observer.h server/etcd/service/services.cc server/etcd/service/services.h
+    server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
     server/etcd/service/snapshot_stream.cc server/etcd/service/snapshot_stream.h server/etcd/service/submitter.cc
     server/etcd/service/submitter.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h
     server/etcd/service/watch_service.cc server/etcd/service/watch_service.h server/http/body_reservation.h
@@ -939,60 +940,60 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/restore/restored_member.cc server/member/restore/restored_member.h
     server/member/restore/zookeeper_export.cc server/member/restore/zookeeper_export.h
     server/member/restore/zookeeper_import.cc server/member/restore/zookeeper_import.h server/member/restore_options.h
-    server/member/service_options.cc server/member/service_options.h server/member/settings.cc
-    server/member/settings.h server/member/space_guard.cc server/member/space_guard.h server/member/stale_files.cc
-    server/member/stale_files.h server/member/stored_state.cc server/member/stored_state.h server/member/survivor.cc
-    server/member/survivor.h server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/congestion.h
-    server/rpc/health.cc server/rpc/health.h server/rpc/health.proto server/rpc/local_channel.cc
-    server/rpc/local_channel.h server/rpc/memory_rpc.cc server/rpc/memory_rpc.h server/rpc/reflection.cc
-    server/rpc/reflection.h server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc
-    server/rpc/rpc.h server/rpc/rpc_channel.h server/rpc/rpc_client.h server/store/image_source.h
-    server/store/kv_machine.cc server/store/kv_machine.h server/store/replicated_store.h server/telemetry/log_lines.cc
-    server/telemetry/log_lines.h server/telemetry/log_rotation.h server/telemetry/metrics.h
-    server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc
-    server/telemetry/process_metrics.h server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h
-    server/telemetry/symptom.cc server/telemetry/symptom.h server/telemetry/timed_machine.h
-    server/zookeeper/admin_commands.cc server/zookeeper/admin_commands.h server/zookeeper/batcher.cc
-    server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
-    server/zookeeper/check_options.cc server/zookeeper/client_connection.cc server/zookeeper/client_connection.h
-    server/zookeeper/context.h server/zookeeper/credentials.cc server/zookeeper/credentials.h
-    server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc
-    server/zookeeper/event_batcher.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
-    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc
-    server/zookeeper/hashes.h server/zookeeper/held_output.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h
-    server/zookeeper/lease.cc server/zookeeper/lease.h server/zookeeper/local_requests.cc
-    server/zookeeper/local_requests.h server/zookeeper/options.h server/zookeeper/output_queue.cc
-    server/zookeeper/output_queue.h server/zookeeper/overview.cc server/zookeeper/overview.h
-    server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc
-    server/zookeeper/principal_rules.h server/zookeeper/recovery_gate.cc server/zookeeper/recovery_gate.h
-    server/zookeeper/replica.h server/zookeeper/reported_sessions.cc server/zookeeper/reported_sessions.h
-    server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
-    server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/silence_report.cc
-    server/zookeeper/silence_report.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
-    server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
-    server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
-    server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h
-    server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h server/zookeeper/files/snapshot_reader.cc
-    server/zookeeper/files/snapshot_reader.h server/zookeeper/files/snapshot_writer.cc
-    server/zookeeper/files/snapshot_writer.h server/zookeeper/files/stream.cc server/zookeeper/files/stream.h
-    server/zookeeper/files/transaction.cc server/zookeeper/files/transaction.h
-    server/zookeeper/files/testing/ensemble.cc server/zookeeper/files/testing/ensemble.h
-    server/zookeeper/files/testing/file_writer.cc server/zookeeper/files/testing/file_writer.h
-    server/zookeeper/files/testing/memory_file_system.h sim/application_run.h sim/calm_scenario.cc sim/calm_scenario.h
-    sim/campaign.cc sim/campaign.h sim/choices.cc sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h
-    sim/conversation.h sim/cuts.cc sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/disturbance.cc
-    sim/disturbance.h sim/disturbances.cc sim/disturbances.h sim/draw.h sim/entry_timer.h sim/event_queue.cc
-    sim/event_queue.h sim/excuses.h sim/faults.cc sim/faults.h sim/faulty_disk.cc sim/faulty_disk.h
-    sim/first_difference.cc sim/first_difference.h sim/forecast.cc sim/forecast.h sim/history.cc sim/history.h
-    sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc sim/load_comparison.cc sim/load_comparison.h
-    sim/lost_voters.cc sim/lost_voters.h sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h
-    sim/node_runner.cc sim/node_runner.h sim/observer.h sim/operators.cc sim/pool.h sim/portable_watch.h
-    sim/promises.cc sim/promises.h sim/quiet_periods.cc sim/rare_moments.cc sim/rare_moments.h sim/registers.cc
-    sim/registers.h sim/request_note.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h
-    sim/server_disk.h sim/settings.h sim/simulation.cc sim/simulation.h sim/stack_info.h sim/stream_replay.cc
-    sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc sim/table_runner.h sim/wires.cc sim/wires.h
-    sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc sim/adapter/adapter.h
-    sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
+    server/member/service_options.cc server/member/service_options.h server/member/session_ending.cc
+    server/member/session_ending.h server/member/settings.cc server/member/settings.h server/member/space_guard.cc
+    server/member/space_guard.h server/member/stale_files.cc server/member/stale_files.h server/member/stored_state.cc
+    server/member/stored_state.h server/member/survivor.cc server/member/survivor.h server/member/zookeeper_port.cc
+    server/member/zookeeper_port.h server/rpc/congestion.h server/rpc/health.cc server/rpc/health.h
+    server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc
+    server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto
+    server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h
+    server/rpc/rpc_client.h server/store/image_source.h server/store/kv_machine.cc server/store/kv_machine.h
+    server/store/replicated_store.h server/telemetry/log_lines.cc server/telemetry/log_lines.h
+    server/telemetry/log_rotation.h server/telemetry/metrics.h server/telemetry/peer_monitor.cc
+    server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc server/telemetry/process_metrics.h
+    server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h server/telemetry/symptom.cc
+    server/telemetry/symptom.h server/telemetry/timed_machine.h server/zookeeper/admin_commands.cc
+    server/zookeeper/admin_commands.h server/zookeeper/batcher.cc server/zookeeper/batcher.h
+    server/zookeeper/channel.cc server/zookeeper/channel.h server/zookeeper/check_options.cc
+    server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
+    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
+    server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc server/zookeeper/event_batcher.h
+    server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h server/zookeeper/frames.cc
+    server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h
+    server/zookeeper/held_output.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h server/zookeeper/lease.cc
+    server/zookeeper/lease.h server/zookeeper/local_requests.cc server/zookeeper/local_requests.h
+    server/zookeeper/options.h server/zookeeper/output_queue.cc server/zookeeper/output_queue.h
+    server/zookeeper/overview.cc server/zookeeper/overview.h server/zookeeper/owned_sessions.cc
+    server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h
+    server/zookeeper/recovery_gate.cc server/zookeeper/recovery_gate.h server/zookeeper/replica.h
+    server/zookeeper/reported_sessions.cc server/zookeeper/reported_sessions.h server/zookeeper/request_queue.cc
+    server/zookeeper/request_queue.h server/zookeeper/sasl.h server/zookeeper/server.cc server/zookeeper/server.h
+    server/zookeeper/silence_report.cc server/zookeeper/silence_report.h server/zookeeper/traffic.h
+    server/zookeeper/watch_table.cc server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc
+    server/zookeeper/files/compatibility.h server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h
+    server/zookeeper/files/data_tree.cc server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc
+    server/zookeeper/files/log_reader.h server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h
+    server/zookeeper/files/snapshot_reader.cc server/zookeeper/files/snapshot_reader.h
+    server/zookeeper/files/snapshot_writer.cc server/zookeeper/files/snapshot_writer.h
+    server/zookeeper/files/stream.cc server/zookeeper/files/stream.h server/zookeeper/files/transaction.cc
+    server/zookeeper/files/transaction.h server/zookeeper/files/testing/ensemble.cc
+    server/zookeeper/files/testing/ensemble.h server/zookeeper/files/testing/file_writer.cc
+    server/zookeeper/files/testing/file_writer.h server/zookeeper/files/testing/memory_file_system.h
+    sim/application_run.h sim/calm_scenario.cc sim/calm_scenario.h sim/campaign.cc sim/campaign.h sim/choices.cc
+    sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h sim/conversation.h sim/cuts.cc
+    sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/disturbance.cc sim/disturbance.h sim/disturbances.cc
+    sim/disturbances.h sim/draw.h sim/entry_timer.h sim/event_queue.cc sim/event_queue.h sim/excuses.h sim/faults.cc
+    sim/faults.h sim/faulty_disk.cc sim/faulty_disk.h sim/first_difference.cc sim/first_difference.h sim/forecast.cc
+    sim/forecast.h sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc
+    sim/load_comparison.cc sim/load_comparison.h sim/lost_voters.cc sim/lost_voters.h sim/membership.cc
+    sim/membership.h sim/nemesis.cc sim/nemesis.h sim/node_runner.cc sim/node_runner.h sim/observer.h sim/operators.cc
+    sim/pool.h sim/portable_watch.h sim/promises.cc sim/promises.h sim/quiet_periods.cc sim/rare_moments.cc
+    sim/rare_moments.h sim/registers.cc sim/registers.h sim/request_note.h sim/run.cc sim/run.h sim/run_names.cc
+    sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/settings.h sim/simulation.cc sim/simulation.h
+    sim/stack_info.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc
+    sim/table_runner.h sim/wires.cc sim/wires.h sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc
+    sim/adapter/adapter.h sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
     sim/adapter/adapter_node.h sim/adapter/adapter_runner.cc sim/adapter/adapter_runner.h sim/adapter/adapter_step.cc
     sim/adapter/applied_commands.cc sim/adapter/applied_commands.h sim/adapter/child.cc sim/adapter/child.h
     sim/adapter/child_cpu.cc sim/adapter/child_cpu.h sim/adapter/conformance.cc sim/adapter/conformance.h

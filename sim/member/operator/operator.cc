@@ -410,7 +410,9 @@ void Operator::ForceNewCluster() {
   Host* const successor = context_.Pick(former);
   procedure_.Do([this, survivor, successor] {
     const bool has_sessions = HasZooKeeperPort(context_, survivor->number(), survivor->command_line());
-    if (has_sessions && survivor->command_line().forces_new_cluster && world_.choices.Below(4) != 0) {
+    if (has_sessions && survivor->is_listening() && survivor->was_started_with_force() &&
+        world_.choices.Below(4) != 0) {
+      survivor->command_line().forces_new_cluster = true;
       return RepeatForcedStart(*survivor);
     }
     if (successor != survivor) Add(*successor);
@@ -423,7 +425,12 @@ void Operator::RepeatForcedStart(Host& survivor) {
     // Clients get locks again once the longest session timeout has passed.
     const int64_t timeout_micros = int64_t{context_.tuning.zookeeper.session_timeout_millis_max} * 1000;
     procedure_.Sleep(timeout_micros + world_.choices.Between(1'000'000, 4'000'000));
-    procedure_.Do([&survivor] { survivor.Stop(); });
+    procedure_.Do([this, &survivor] {
+      if (world_.choices.Below(2) != 0) survivor.InterruptRepeatedForce();
+      survivor.Stop();
+      // An observer that starts again waits for the voter, and then admits clients as soon as it can.
+      if (world_.choices.Below(4) != 0) std::ranges::for_each(fleet_.Observers(), &Host::Stop);
+    });
     procedure_.Await("the member is ready again", [this, &survivor] {
       return !fleet_.IsMember(survivor) || (survivor.is_listening() && survivor.is_ready());
     });
