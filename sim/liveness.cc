@@ -15,9 +15,13 @@ namespace {
 // Of a healthy cluster that nobody disturbs, within its calm.
 constexpr Term kElectionsMax = 1;
 
+// With PreVote, only the target of a handover becomes a candidate at once.
+uint64_t HandoversBegun(const Counters& counters) {
+  return counters.transitions[static_cast<size_t>(Transition::kFollowerToCandidate)];
+}
+
 uint64_t ElectionsBegun(const Counters& counters) {
-  return counters.transitions[static_cast<size_t>(Transition::kFollowerToCandidate)] +
-         counters.transitions[static_cast<size_t>(Transition::kPreCandidateToCandidate)];
+  return HandoversBegun(counters) + counters.transitions[static_cast<size_t>(Transition::kPreCandidateToCandidate)];
 }
 
 // Makes the disk unable to write for the rest of the run. It is full in runs that have that fault, and else stalls.
@@ -227,6 +231,7 @@ void Simulation::BeginCalm() {
   calm_term_ = Leader()->state().current_term;
   for (const Server& node : servers_) calm_highest_term_ = std::max(calm_highest_term_, node.state().current_term);
   calm_elections_ = ElectionsBegun(world_.counters);
+  calm_handovers_ = HandoversBegun(world_.counters);
   deadline_ = world_.now + world_.scenario.calm_timeouts * world_.scenario.pace_micros();
 }
 
@@ -238,9 +243,11 @@ std::string Simulation::Unrest() const {
   const Options& options = world_.scenario.options;
   if (term <= calm_term_ || Take(world_, Excuse::kElectionsWithoutPreVote, !options.pre_vote || !options.check_quorum))
     return "";
-  // The term of an election from before the calm may arrive within it, in a message that a fault has delayed.
+  // The term of an election from before the calm may arrive within it, in a message that a fault has delayed. So
+  // may the TimeoutNow of an abandoned handover, whose target then unseats the leader and lacks the entries to win.
+  const Term elections_max = kElectionsMax + (HandoversBegun(world_.counters) == calm_handovers_ + 1 ? 1 : 0);
   const bool is_old_news =
-      term <= calm_highest_term_ + kElectionsMax && ElectionsBegun(world_.counters) <= calm_elections_ + kElectionsMax;
+      term <= calm_highest_term_ + elections_max && ElectionsBegun(world_.counters) <= calm_elections_ + elections_max;
   if (Take(world_, Excuse::kDelayedElection, term <= calm_term_ + kElectionsMax || is_old_news)) return "";
   return std::to_string(term - calm_term_) + " elections without a reason, up to term " + std::to_string(term);
 }

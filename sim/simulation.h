@@ -98,6 +98,7 @@ class Simulation {
   Term calm_term_ = 0;                // In which somebody led when all was settled.
   Term calm_highest_term_ = 0;        // That any server had then.
   uint64_t calm_elections_ = 0;       // That had begun by then.
+  uint64_t calm_handovers_ = 0;       // This many of them were handovers.
   uint32_t target_ = 0;               // Who is to lead in the end.
   int64_t healed_at_ = 0;
   int64_t deadline_ = 0;
