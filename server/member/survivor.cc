@@ -89,6 +89,16 @@ absl::Status Adopt(MemberEnvironment& env, const Settings& settings, MemberRecor
   return WriteMemberFile(env, settings.data_dir, record);
 }
 
+// Lets the next use of the flag take effect. A member must start on a full disk too, so a later write does it then.
+absl::Status Rearm(MemberEnvironment& env, const Settings& settings, const LogLines& log, MemberRecord& record) {
+  record.was_forced = false;
+  absl::Status status = WriteMemberFile(env, settings.data_dir, record);
+  if (!absl::IsResourceExhausted(status)) return status;
+  log.Warn("cannot record that --force-new-cluster has been removed; the next start may ignore that flag",
+           {{"why", std::string(status.message())}});
+  return absl::OkStatus();
+}
+
 std::string NamesOfOthers(const MemberRecord& record) {
   std::vector<std::string> others;
   for (const auto& [id, address] : record.addresses) {
@@ -119,13 +129,12 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
                      " holds no member's files: start the member that still has its data, with its --data-dir"));
   }
   if (!is_asked && record.next_cluster_id == 0) {
-    // This start has no --force-new-cluster, so clear `was_forced` to let the next use of the flag take effect.
-    return std::exchange(record.was_forced, false) ? WriteMemberFile(env, settings.data_dir, record) : absl::OkStatus();
+    return record.was_forced ? Rearm(env, settings, log, record) : absl::OkStatus();
   }
   if (record.was_forced) {
     record.has_sessions_to_end = true;
-    const absl::Status marked = MarkFlag(env, settings.data_dir, &MemberRecord::has_sessions_to_end);
-    if (!marked.ok()) return marked;
+    absl::Status marked = MarkFlag(env, settings.data_dir, &MemberRecord::has_sessions_to_end);
+    if (!marked.ok() && (record.has_znodes || !absl::IsResourceExhausted(marked))) return marked;
     log.Warn(
         "--force-new-cluster was already applied by an earlier start, and is ignored: remove it from the "
         "command line. If a majority is lost again, start once without it, and then with it");

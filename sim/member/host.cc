@@ -62,7 +62,8 @@ void Host::Retire() {
   disk_ = std::make_shared<MemoryDisk>();
   restore_.End();
   expectation_ = Expectation::kNone;
-  has_exited_as_expected_ = was_ready_ = is_forcing_ = was_started_with_force_ = interrupts_force_ = false;
+  has_exited_as_expected_ = was_ready_ = is_forcing_ = was_started_with_force_ = may_ignore_force_ = interrupts_force_ =
+      false;
   used_disk_engine_.reset();
   stable_index_ = 0;
   stable_revision_ = stable_zxid_ = 0;
@@ -207,6 +208,7 @@ void Host::OnStarted() {
     line_.forces_new_cluster = world_.choices.Below(2) != 0;
   }
   was_started_with_force_ = settings.forces_new_cluster;
+  may_ignore_force_ = was_started_with_force_ || (may_ignore_force_ && process_->has_had_full_disk());
   if (std::exchange(used_disk_engine_, settings.keeps_on_disk) == !settings.keeps_on_disk) {
     context_.Reach(settings.keeps_on_disk ? Goal::kSwitchedToDisk : Goal::kSwitchedToMemory);
   }

@@ -119,6 +119,8 @@ class Host final : public Supervisor {
   bool is_forgetful() const { return expectation_ == Expectation::kRefusal || mistakes_.has_older_log(); }
   // Returns true if the last successful start had --force-new-cluster. The next start would then ignore that flag.
   bool was_started_with_force() const { return was_started_with_force_; }
+  // Returns true if it had, or if a full disk may have kept each later start from recording that the flag is gone.
+  bool may_ignore_force() const { return may_ignore_force_; }
   // Returns the member's Raft id. Requires: was_ready().
   NodeId node_id() const { return node_id_; }
   // Returns an index up to which all entries are committed, and durable in this member's log.
@@ -162,6 +164,7 @@ class Host final : public Supervisor {
   bool was_ready_ = false;
   bool is_forcing_ = false;
   bool was_started_with_force_ = false;
+  bool may_ignore_force_ = false;
   bool interrupts_force_ = false;
   std::vector<int64_t> last_sessions_;  // The last process that had the forced flag has ended with these sessions.
   NodeId node_id_;

@@ -88,6 +88,19 @@ class DiskSpaceTest(MemberTest):
     def test_the_log_meets_the_full_disk(self):
         self.check_full_disk('memory', [])
 
+    def test_the_forced_flag_can_stay_and_go_on_a_full_disk(self):
+        disk = self.mount('disk', 400)
+        member = self.member('memory', parent=disk)
+        self.start_on(disk, [member])
+        member.fill(100)
+        for flags, is_full in (['--force-new-cluster'], False), (['--force-new-cluster'], True), ([], True):
+            member.stop()
+            if is_full:
+                self.fill_disk(disk)
+            member.flags = flags
+            member.start()
+            wait_for(lambda: member.count() == 100, 'the keys')
+
     def test_zookeeper_clients_meet_the_full_disk(self):
         disk = self.mount('disk', 400)
         member = with_zookeeper(self.member('disk', flags=[SMALL_CACHE], parent=disk))

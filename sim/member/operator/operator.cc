@@ -394,7 +394,7 @@ void Operator::CheckImportedKeys(const std::string& prefix, const std::map<std::
 void Operator::ForceNewCluster() {
   Host* const survivor = fleet_.Pick([this](const Host& host) {
     return fleet_.IsMember(host) && host.was_ready() && host.is_listening() && host.can_be_stopped() &&
-           !host.was_started_with_force();
+           !host.may_ignore_force();
   });
   if (survivor == nullptr || context_.clusters.size() >= kClustersMax) return;
   world_.Inject(Fault::kForceNewCluster, FaultPhase::kOnce, {survivor->number(), 0});
