@@ -12,9 +12,10 @@ namespace {
 // A short range should read little that it does not need.
 constexpr uint64_t kFirstLoadUnits = 32;
 constexpr size_t kMissedPlacesMax = 64;
-// A load may be in vain although the cache works. What it has read ahead can displace its first blocks, and after a
-// write the repeated read can take another way through the tables.
+// A load may be in vain although the cache works. Another load of the same step can displace it, and after a write the
+// repeated read can take another way through the tables.
 constexpr int kVainLoadsMax = 4;
+constexpr size_t kLivingLoadsMax = 8;
 
 }  // namespace
 
@@ -23,7 +24,7 @@ CacheMisses::Scope::Scope(Work& work, CacheMisses* misses) : work_(work), outer_
 }
 
 CacheMisses::Scope::~Scope() {
-  if (work_.misses() != nullptr) work_.misses()->taken_ = nullptr;
+  if (CacheMisses* const misses = work_.misses(); misses != nullptr && !misses->was_vain_) misses->taken_.clear();
   work_.SetMisses(outer_);
 }
 
@@ -60,7 +61,7 @@ bool CacheMisses::IsFutile(const std::string& place) {
   const size_t hash = std::hash<std::string>()(place);
   const auto loads = std::ranges::count(places_, hash);
   if (loads == kVainLoadsMax) return true;
-  may_read_ahead_ = loads == 0;
+  was_vain_ = loads > 0;
   if (places_.size() == kMissedPlacesMax) places_.erase(places_.begin());
   places_.push_back(hash);
   return false;
@@ -68,9 +69,11 @@ bool CacheMisses::IsFutile(const std::string& place) {
 
 std::function<void()> CacheMisses::TakeLoad() {
   if (loads_.empty()) return nullptr;
-  units_ = std::exchange(may_read_ahead_, true) ? std::clamp(2 * units_, kFirstLoadUnits, Work::kSliceDefault) : 1;
-  taken_ = std::make_shared<std::vector<Load>>(std::exchange(loads_, {}));
-  return [loads = taken_, units = units_] {
+  units_ = std::exchange(was_vain_, false) ? kRepeatedLoadUnits
+                                           : std::clamp(2 * units_, kFirstLoadUnits, Work::kSliceDefault);
+  if (taken_.size() == kLivingLoadsMax) taken_.erase(taken_.begin());
+  taken_.push_back(std::make_shared<std::vector<Load>>(std::exchange(loads_, {})));
+  return [loads = taken_.back(), units = units_] {
     for (const Load& load : *loads) load(units);
   };
 }

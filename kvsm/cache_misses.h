@@ -26,8 +26,11 @@ namespace lockstep::kvsm {
 class CacheMisses {
  public:
   // A Load reads what was missed, and about `units` of work (work.h) beyond it. It may run on any thread, or never.
-  // It lives until the next step has ended, so it can pin what that step needs first.
+  // It lives until the next step has ended, so it can pin what it has read. If that step misses an earlier place again,
+  // it needs both at once, so the Load lives on.
   using Load = std::function<void(uint64_t units)>;
+  // A Load gets these units exactly if an earlier one for its place was in vain.
+  static constexpr uint64_t kRepeatedLoadUnits = 1;
   // An engine throws a Miss only while IsAttempting holds.
   struct Miss {
     std::string place;  // Two misses at one place are of the same data.
@@ -73,10 +76,10 @@ class CacheMisses {
   bool IsFutile(const std::string& place);
 
   std::vector<Load> loads_;
-  std::shared_ptr<const std::vector<Load>> taken_;
+  std::vector<std::shared_ptr<const std::vector<Load>>> taken_;
   std::vector<size_t> places_;  // Holds the hashes of the latest places that were missed.
   uint64_t units_ = 0;          // The last load has read this far ahead.
-  bool may_read_ahead_ = true;
+  bool was_vain_ = false;       // The last miss was of a place that had been loaded.
   bool is_attempting_ = false;
 };
 

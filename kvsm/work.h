@@ -23,7 +23,8 @@ class Work {
   static constexpr uint64_t kSliceDefault = 2000;  // This many work units take about a millisecond.
 
   void Spend(uint64_t units) { done_ += units; }
-  void SpendBytes(uint64_t bytes) { done_ += bytes >> 10; }
+  static constexpr uint64_t UnitsOf(uint64_t bytes) { return bytes >> 10; }
+  void SpendBytes(uint64_t bytes) { done_ += UnitsOf(bytes); }
   uint64_t done() const { return done_; }
   // Copies the count of work done and the settings from `other`, so that this object can take its place.
   void GoOnFrom(const Work& other) {

@@ -48,7 +48,9 @@ DiskEngine::BucketPart DiskEngine::ScanBucket(const KeyRange& range, int64_t key
     if (part.has_more) part.end = walk.key();
   } catch (CacheMisses::Miss& miss) {
     if (miss.load == nullptr) throw;
-    miss.load = [load = std::move(miss.load)](uint64_t) { load(Work::kSliceDefault); };
+    miss.load = [load = std::move(miss.load)](uint64_t units) {
+      load(units == CacheMisses::kRepeatedLoadUnits ? units : Work::kSliceDefault);
+    };
     counts_.SetMisses(place, std::min(kMissesBeforeSplit, counts_[place].misses + 1));
     const bool has_passed_first = range.begin == counts_[place].first && !part.end.empty();
     if (counts_[place].misses == kMissesBeforeSplit && has_passed_first && part.end != counts_.EndOf(place)) {

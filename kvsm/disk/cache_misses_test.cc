@@ -6,6 +6,7 @@
 #include <rocksdb/iostats_context.h>
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <random>
 #include <string>
@@ -276,6 +277,26 @@ TEST(CacheMissesOfAFullCache, ALoadThatWasInVainIsRepeatedWithoutReadingAhead) {
   }
 }
 
+TEST(CacheMissesOfAFullCache, AStepThatNeedsSeveralPlacesGetsThemAllPinned) {
+  Work work;
+  CacheMisses misses;
+  std::map<std::string, std::weak_ptr<int>> pinned;
+  const auto read = [&] {
+    ASSERT_TRUE(CacheMisses::IsAttempting(work)) << "the read waits for the disk";
+    for (const char* place : {"a", "b", "c"}) {
+      if (!pinned[place].expired()) continue;
+      throw CacheMisses::Miss{place,
+                              [&pinned, place, pin = std::make_shared<int>()](uint64_t) { pinned[place] = pin; }};
+    }
+  };
+  const auto step = [&] {
+    const CacheMisses::Scope scope(work, &misses);
+    return CacheMisses::Attempt(work, read);
+  };
+  while (!step()) misses.TakeLoad()();
+  for (const auto& [place, pin] : pinned) EXPECT_TRUE(pin.expired()) << place;
+}
+
 TEST_P(CacheMissesTest, AnImageReadsNoFile) {
   Compact();
   Restart();
@@ -446,6 +467,25 @@ TEST_F(CacheMissesOfAHeavyBucket, ScansOfItsDeletedKeysReadThemOnlyAFewTimes) {
     });
   });
   EXPECT_EQ(position.sub, uint32_t{kKeys});
+}
+
+// RocksDB passes the values of purged keys within one call, until it has compacted their tables.
+TEST_F(CacheMissesOfAHeavyBucket, AScanOfItsPurgedKeysReadsNoFile) {
+  for (uint32_t i = 0; i < kKeys; ++i) engine->Append({Key(static_cast<int>(i)), {}, 0, 3, 0, 0, i});
+  engine->Append({"z", "v", 4, 4, 1, 0, 0});
+  ASSERT_FALSE(engine->CompactSome(4, Slice::Whole(engine->work())));
+  ASSERT_EQ(engine->EndTurn(), absl::OkStatus());
+  engine->EndCollectionDelay();
+  for (int i = 0; engine->Collect(1000); ++i) ASSERT_LT(i, 100);
+  Restart();
+  std::string next;
+  std::string found;
+  ReadThroughLoads([&] {
+    const std::string from = next;
+    const auto visit = [&found](const VersionView& version) { return !found.append(version.key).empty(); };
+    engine->ScanSome(KeyRange::From(from), kNewest, Slice::Whole(engine->work()), visit, &next);
+  });
+  EXPECT_EQ(found, "z");
 }
 
 TEST(CacheMissesOfManyRows, APrefixIsReusedWithoutReadingAFile) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "kvsm/disk/key_cache.h"
+#include "kvsm/disk/pins.h"
 #include "kvsm/varint.h"
 
 namespace lockstep::kvsm {
@@ -93,18 +94,21 @@ bool Collector::CollectOne(Revision readable, Work& work) {
 }
 
 CacheMisses::Miss Collector::MissOfLookups(Revision readable) const {
-  const auto load = [database = database_.shared_from_this(), state = state_, first = next_, readable](uint64_t units) {
+  const auto load = [pins = std::make_shared<Pins>(database_), state = state_, first = next_,
+                     readable](uint64_t units) {
+    const DiskDatabase& database = pins->database();
     std::vector<std::string> places;
     Work work;
-    for (ChangeCursor changes(*database, work, state, /*snapshot=*/nullptr, first);
+    for (ChangeCursor changes(database, work, state, /*snapshot=*/nullptr, first);
          !changes.is_over() && work.done() < units; changes.Next()) {
       const VersionView& change = changes.change();
       work.Spend(1);
       work.SpendBytes(change.value.size());
-      if (change.value.size() <= database->small_bytes_max()) continue;
+      if (change.value.size() <= database.small_bytes_max()) continue;
       places.push_back(VersionPlace(KeyPrefix(state, change.key), readable, kLastSub));
     }
-    database->files_->Read(database->versions_, places, /*is_exact=*/false);
+    database.files_->Read(database.versions_, places, /*is_exact=*/false);
+    if (!places.empty()) pins->SeekVersion(places.front());
   };
   return {"lookup " + ChangePlace(state_, next_), load};
 }

@@ -1,5 +1,7 @@
 #include "kvsm/disk/cursors.h"
 
+#include <rocksdb/statistics.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -7,17 +9,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "kvsm/disk/pins.h"
 
 namespace lockstep::kvsm {
-namespace {
-
-// A Pin keeps the blocks of one seek in the cache. With large values in several tables, they may not fit otherwise.
-struct Pin {
-  const std::shared_ptr<const DiskDatabase> database;
-  std::unique_ptr<rocksdb::Iterator> files{};
-};
-
-}  // namespace
 
 VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueInfo& value) {
   const ChangePosition position = PositionOfVersion(View(files.key()));
@@ -29,13 +23,15 @@ VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, Valu
 // ---- KeyCursor: iteration over keys in key order.
 
 KeyCursor::KeyCursor(const DiskDatabase& database, const Work& work, StateNumber state,
-                     const rocksdb::Snapshot* snapshot, const Tombstones& tombstones, const KeyRange& range)
+                     const rocksdb::Snapshot* snapshot, const Tombstones& tombstones, const KeyRange& range,
+                     bool pins_blocks)
     : database_(database),
       work_(work),
       state_(state),
       snapshot_(snapshot),
       tombstones_(tombstones),
       wants_values_(range.wants_values),
+      pins_blocks_(pins_blocks),
       bound_(range.kind == KeyRange::Kind::kBetween ? KeyPrefix(state, range.end) : EndOfState(state)),
       ahead_(range.goes_on ? database_.thresholds().read_ahead_max : database_.thresholds().read_ahead_min) {
   Seek(range.begin);
@@ -45,7 +41,7 @@ void KeyCursor::Seek(std::string_view key) {
   const auto seek = [&] {
     if (files_ == nullptr) {
       files_ = database_.files_->Iterate(database_.versions_, /*is_point=*/false, snapshot_, /*may_wait=*/true,
-                                         database_.thresholds().skipped_entries);
+                                         database_.thresholds().skipped_entries, pins_blocks_);
     }
     files_->Seek(KeyPrefix(state_, key));
     Settle();
@@ -54,32 +50,38 @@ void KeyCursor::Seek(std::string_view key) {
 }
 
 CacheMisses::Miss KeyCursor::MissAt(std::string_view key) const {
-  const auto load = [pin = std::make_shared<Pin>(Pin{database_.shared_from_this()}), state = state_,
-                     first = std::string(key), bound = bound_, at = at_, wants_values = wants_values_](uint64_t units) {
+  const auto load = [pins = std::make_shared<Pins>(database_), state = state_, first = std::string(key), bound = bound_,
+                     at = at_, wants_values = wants_values_](uint64_t units) {
     const Tombstones none;
     Work work;
-    const KeyRange range = KeyRange::From(first).WithValues(false);
-    pin->files = std::move(KeyCursor(*pin->database, work, state, /*snapshot=*/nullptr, none, range).files_);
-    KeyCursor walk(*pin->database, work, state, /*snapshot=*/nullptr, none, range);
+    KeyCursor walk(pins->database(), work, state, /*snapshot=*/nullptr, none, KeyRange::From(first).WithValues(false),
+                   /*pins_blocks=*/true);
     walk.bound_ = bound;
-    walk.Load(work, at, wants_values, units);
+    walk.Load(work, at, wants_values, units, *pins);
+    pins->Keep(std::move(walk.files_));
   };
   return {absl::StrCat("key ", at_, " ", std::string(key)), load};
 }
 
-// The values are read apart, because the garbage collector may move them meanwhile.
-void KeyCursor::Load(Work& work, Revision at, bool wants_values, uint64_t units) {
+// The values are read apart, because the garbage collector may move them meanwhile. The blocks count by their size,
+// because they may hold the values of deleted keys.
+void KeyCursor::Load(Work& work, Revision at, bool wants_values, uint64_t units, Pins& pins) {
+  const auto cached_bytes = [this] {
+    return database_.statistics_->getTickerCount(rocksdb::BLOCK_CACHE_DATA_BYTES_INSERT);
+  };
+  const uint64_t bytes_before = cached_bytes();
   std::vector<std::string> values;
-  for (Settle(); !is_over_ && work.done() < units;) {
+  Settle();
+  while (!is_over_) {
     work.Spend(1);
     if (VersionView found; Find(at, found) && is_value_elsewhere_ && wants_values) {
       work.SpendBytes(static_cast<uint64_t>(bytes_found_));
       values.push_back(ChangePlace(state_, {found.mod_revision, found.sub}));
     }
     Next();
-    work.SpendBytes(std::exchange(bytes_passed_, 0));
+    if (work.done() + Work::UnitsOf(cached_bytes() - bytes_before) >= units) break;
   }
-  database_.files_->Read(database_.changes_, values, /*is_exact=*/true);
+  pins.ReadChanges(values);
 }
 
 bool KeyCursor::Find(Revision at, VersionView& found) {
@@ -150,7 +152,6 @@ void KeyCursor::ReadAhead() {
 void KeyCursor::Next() {
   const auto next = [this] {
     for (int steps = 0; IsAtKey(); ++steps) {
-      if (files_->Valid()) bytes_passed_ += files_->value().size();
       if (steps < database_.thresholds().steps_before_seek && files_->Valid()) {
         files_->Next();
       } else {
@@ -188,10 +189,11 @@ void KeyCursor::Settle() {
 // ---- ChangeCursor: iteration over puts and deletions in revision order.
 
 ChangeCursor::ChangeCursor(const DiskDatabase& database, const Work& work, StateNumber state,
-                           const rocksdb::Snapshot* snapshot, ChangePosition first)
+                           const rocksdb::Snapshot* snapshot, ChangePosition first, bool pins_blocks)
     : database_(database), work_(work), state_(state), bound_(EndOfState(state)) {
   const auto open = [&] {
-    files_ = database.Iterate(database.changes_, /*is_point=*/false, snapshot);
+    files_ = database.files_->Iterate(database.changes_, /*is_point=*/false, snapshot, /*may_wait=*/true,
+                                      /*skipped_max=*/0, pins_blocks);
     Seek(first);
   };
   database_.ReadOrMiss(work_, open, [&] { return MissAt(first); });
@@ -214,15 +216,14 @@ void ChangeCursor::Next() {
 }
 
 CacheMisses::Miss ChangeCursor::MissAt(ChangePosition position) const {
-  const auto load = [pin = std::make_shared<Pin>(Pin{database_.shared_from_this()}), state = state_,
-                     position](uint64_t units) {
+  const auto load = [pins = std::make_shared<Pins>(database_), state = state_, position](uint64_t units) {
     Work work;
-    pin->files = std::move(ChangeCursor(*pin->database, work, state, /*snapshot=*/nullptr, position).files_);
-    for (ChangeCursor changes(*pin->database, work, state, /*snapshot=*/nullptr, position);
-         !changes.is_over() && work.done() < units; changes.Next()) {
+    ChangeCursor changes(pins->database(), work, state, /*snapshot=*/nullptr, position, /*pins_blocks=*/true);
+    for (; !changes.is_over() && work.done() < units; changes.Next()) {
       work.Spend(1);
       work.SpendBytes(changes.change().value.size());
     }
+    pins->Keep(std::move(changes.files_));
   };
   return {absl::StrCat("change ", position.revision, " ", position.sub), load};
 }

@@ -21,6 +21,8 @@
 
 namespace lockstep::kvsm {
 
+class Pins;
+
 // A sub-revision numbers the changes within one revision. kLastSub is greater than every real sub-revision.
 inline constexpr uint32_t kLastSub = UINT32_MAX;
 
@@ -35,8 +37,9 @@ VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, Valu
 // only a placeholder: Find returns false for it, and the caller should move on with Next.
 class KeyCursor {
  public:
+  // With `pins_blocks`, the blocks that the cursor has passed stay in the cache.
   KeyCursor(const DiskDatabase& database, const Work& work, StateNumber state, const rocksdb::Snapshot* snapshot,
-            const Tombstones& tombstones, const KeyRange& range);
+            const Tombstones& tombstones, const KeyRange& range, bool pins_blocks = false);
 
   void Seek(std::string_view key);
   void Next();
@@ -55,7 +58,7 @@ class KeyCursor {
   // Returns the miss of a read that has begun at `key`.
   CacheMisses::Miss MissAt(std::string_view key) const;
   // Reads the keys from the current one on into the block cache, for about `units` of work.
-  void Load(Work& work, Revision at, bool wants_values, uint64_t units);
+  void Load(Work& work, Revision at, bool wants_values, uint64_t units, Pins& pins);
   bool FindNow(VersionView& found);
   // Reads a key's value from the change record (records.h) at the revision and sub-revision `position`.
   std::string_view TakeValue(ChangePosition position);
@@ -72,6 +75,7 @@ class KeyCursor {
   const rocksdb::Snapshot* const snapshot_;
   const Tombstones& tombstones_;
   const bool wants_values_;
+  const bool pins_blocks_;
   std::string bound_;
   std::unique_ptr<rocksdb::Iterator> files_;
   Revision at_ = kNewest;  // The last call of Find has asked for this revision.
@@ -82,7 +86,6 @@ class KeyCursor {
   std::string_view key_;
   rocksdb::PinnableSlice value_;
   int64_t bytes_found_ = 0;
-  uint64_t bytes_passed_ = 0;  // Sums the records that Next has passed, which may hold the values of deleted keys.
   bool is_value_elsewhere_ = false;  // The last version found has its value in its change record.
   size_t ahead_;                     // ReadAhead reads this many values in parallel.
 };
@@ -91,7 +94,7 @@ class KeyCursor {
 class ChangeCursor {
  public:
   ChangeCursor(const DiskDatabase& database, const Work& work, StateNumber state, const rocksdb::Snapshot* snapshot,
-               ChangePosition first);
+               ChangePosition first, bool pins_blocks = false);
 
   void Seek(ChangePosition position);
   void Next();

@@ -138,11 +138,24 @@ void DiskDatabase::ReadOrMiss(const Work& work, absl::FunctionRef<void()> read,
     const runtime::CachedOnly cached_only;
     return read();
   } catch (CacheMisses::Miss& miss) {
-    if (files_->cache_bytes() >= thresholds().block_bytes) miss = describe();
+    if (files_->cache_bytes() >= thresholds().block_bytes) miss = WithRoomToRepeat(describe());
     // The same place in new tables is other data, which no load has tried to keep yet.
     absl::StrAppend(&miss.place, " ", files_->tables_version());
     throw;
   }
+}
+
+// Where pinned blocks and memtables fill the cache, it keeps none of the indexes and filters that lead to those blocks.
+CacheMisses::Miss DiskDatabase::WithRoomToRepeat(CacheMisses::Miss miss) const {
+  struct Room {
+    std::shared_ptr<const DiskDatabase> database;
+    std::shared_ptr<void> enlargement{};
+  };
+  miss.load = [room = std::make_shared<Room>(Room{shared_from_this()}), load = std::move(miss.load)](uint64_t units) {
+    if (units == CacheMisses::kRepeatedLoadUnits) room->enlargement = room->database->files_->EnlargeCache();
+    load(units);
+  };
+  return miss;
 }
 
 // An error that is not a refusal comes again when the load, or the repeated attempt, reads the disk.

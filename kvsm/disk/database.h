@@ -73,6 +73,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   friend class DiskEngine;
   friend class KeyCursor;
   friend class Loader;
+  friend class Pins;
   friend class Rows;
 
   DiskDatabase(const DiskOptions& options, std::unique_ptr<runtime::StateFiles> files);
@@ -87,6 +88,8 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   // soon as `read` needs a file.
   void ReadOrMiss(const Work& work, absl::FunctionRef<void()> read,
                   absl::FunctionRef<CacheMisses::Miss()> describe) const;
+  // Returns `miss` with a load that enlarges the cache for as long as it lives, if it repeats one that was in vain.
+  CacheMisses::Miss WithRoomToRepeat(CacheMisses::Miss miss) const;
   // Ends the process after an error, except for the refusal of a file within ReadOrMiss.
   void Check(const rocksdb::Status& status) const;
   // These methods forward to StateFiles.

@@ -34,7 +34,6 @@ struct DiskThresholds {
             .rows_per_undo_record = 2,
             .rows_per_seek = 2,
             .steps_before_seek = 1,
-            .skipped_entries = 16,
             .read_ahead_min = 1,
             .read_ahead_max = 3,
             .deleted_keys_before_skip = 2,
@@ -66,8 +65,9 @@ struct DiskThresholds {
   // To skip a key's versions, a cursor calls the iterator's Next up to this many times, and then seeks instead.
   int steps_before_seek = 8;
   // One cursor step skips at most this many deleted RocksDB entries. The limit must exceed the number of RocksDB
-  // entries that can exist for a single version of a key.
-  uint64_t skipped_entries = 500;
+  // entries that can exist for a single version of a key. Each entry may hold a large value, and one step needs all of
+  // its blocks in the cache at once.
+  uint64_t skipped_entries = 16;
   // A range read fetches several values in parallel. It starts with `read_ahead_min` values at a time, and doubles that
   // number up to `read_ahead_max`.
   size_t read_ahead_min = 8;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "kvsm/disk/disk_engine.h"
+#include "kvsm/disk/pins.h"
 #include "runtime/rocks/cached_only.h"
 
 namespace lockstep::kvsm {
@@ -59,15 +60,10 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
 
 CacheMisses::Miss DiskEngine::MissOf(std::string_view key, Revision at, bool wants_value) const {
   const std::string place = VersionPlace(KeyPrefix(state_, key), at, kLastSub);
-  const auto load = [database = database_, state = state_, place, wants_value](uint64_t) {
-    const std::unique_ptr<rocksdb::Iterator> files =
-        database->Iterate(database->versions_, /*is_point=*/true, /*snapshot=*/nullptr);
-    files->Seek(place);
-    database->Check(files->status());
-    if (!files->Valid() || !wants_value) return;
+  const auto load = [pins = std::make_shared<Pins>(*database_), state = state_, place, wants_value](uint64_t) {
+    const rocksdb::Iterator& files = pins->SeekVersion(place);
     // A lookup tries the change record even after the value has moved, if the key cache does not know that.
-    database->files_->Read(database->changes_, {ChangePlace(state, PositionOfVersion(View(files->key())))},
-                           /*is_exact=*/true);
+    if (files.Valid() && wants_value) pins->ReadChanges({ChangePlace(state, PositionOfVersion(View(files.key())))});
   };
   return {absl::StrCat("version ", place), load};
 }

@@ -154,6 +154,7 @@ absl::Status StateFiles::OpenFiles(bool exists) {
   constexpr uint64_t kShardBytesMin = 32 << 20;
   constexpr int kShardBitsMax = 4;
   const auto shard_bits = static_cast<int>(std::bit_width(options_.cache_bytes / kShardBytesMin / 2));
+  cache_bytes_ = options_.cache_bytes;
   blocks_ = rocksdb::NewLRUCache(options_.cache_bytes, std::min(shard_bits, kShardBitsMax));
   statistics_ = rocksdb::CreateDBStatistics();
   statistics_->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);
@@ -238,11 +239,12 @@ uint64_t StateFiles::SumOf(const std::string& property) const {
 
 std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
                                                        const rocksdb::Snapshot* snapshot, bool may_wait,
-                                                       uint64_t skipped_max) const {
+                                                       uint64_t skipped_max, bool pins_blocks) const {
   rocksdb::ReadOptions options;
   if (!may_wait) options.read_tier = rocksdb::kBlockCacheTier;
   options.snapshot = snapshot;
   options.max_skippable_internal_keys = skipped_max;
+  options.pin_data = pins_blocks;
   options.total_order_seek = !is_point;
   options.prefix_same_as_start = is_point;
   options.fill_cache = snapshot == nullptr;
@@ -260,15 +262,16 @@ void StateFiles::SideBySide(size_t count, absl::FunctionRef<void(Next next)> rea
 }
 
 // Errors are ignored, because the later read of the key reports them.
-void StateFiles::Read(rocksdb::ColumnFamilyHandle* family, const std::vector<std::string>& keys, bool is_exact) const {
+void StateFiles::Read(rocksdb::ColumnFamilyHandle* family, const std::vector<std::string>& keys, bool is_exact,
+                      rocksdb::PinnableSlice* rows) const {
   SideBySide(keys.size(), [&](Next next) {
-    const std::unique_ptr<rocksdb::Iterator> rows = is_exact ? nullptr : Iterate(family, /*is_point=*/true, nullptr);
+    const std::unique_ptr<rocksdb::Iterator> files = is_exact ? nullptr : Iterate(family, /*is_point=*/true, nullptr);
     for (size_t i = 0; next(i);) {
       if (is_exact) {
         rocksdb::PinnableSlice row;
-        db_->Get({}, family, keys[i], &row).PermitUncheckedError();
+        db_->Get({}, family, keys[i], rows != nullptr ? &rows[i] : &row).PermitUncheckedError();
       } else {
-        rows->Seek(keys[i]);
+        files->Seek(keys[i]);
       }
     }
   });
@@ -373,9 +376,25 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint
   return next;
 }
 
-void StateFiles::SetCacheBytes(uint64_t bytes) const { blocks_->SetCapacity(bytes); }
+void StateFiles::SetCacheBytes(uint64_t bytes) const {
+  cache_bytes_ = bytes;
+  ResizeCache(0);
+}
 
-uint64_t StateFiles::cache_bytes() const { return blocks_->GetCapacity(); }
+std::shared_ptr<void> StateFiles::EnlargeCache() const {
+  ResizeCache(1);
+  return {nullptr, [this](void*) { ResizeCache(-1); }};
+}
+
+void StateFiles::ResizeCache(int more_enlargements) const {
+  constexpr uint64_t kAddedBytesMax = 32 << 20;
+  const std::scoped_lock lock(enlargements_mutex_);
+  enlargements_ += more_enlargements;
+  const uint64_t bytes = cache_bytes_;
+  blocks_->SetCapacity(bytes + (enlargements_ > 0 ? std::min(2 * bytes, kAddedBytesMax) : 0));
+}
+
+uint64_t StateFiles::cache_bytes() const { return cache_bytes_; }
 
 uint64_t StateFiles::tables_version() const { return SumOf(rocksdb::DB::Properties::kCurrentSuperVersionNumber); }
 

@@ -31,6 +31,7 @@ class ColumnFamilyHandle;
 class DB;
 class Env;
 class Iterator;
+class PinnableSlice;
 class SliceTransform;
 class Snapshot;
 class Statistics;
@@ -156,17 +157,22 @@ class StateFiles final {
   // Returns an iterator. Set `is_point` if it only reads within one key prefix (StateFamily::filtered_part). With a
   // `snapshot`, it reads as of that snapshot and does not fill the block cache, which suits a full scan. If
   // `may_wait` is false, it reports an error instead of reading from disk. The iterator's status becomes Incomplete
-  // if a single Seek or Next skips `skipped_max` deleted rows; 0 means no limit.
+  // if a single Seek or Next skips `skipped_max` deleted rows; 0 means no limit. If `pins_blocks` is true, each block
+  // that it passes stays in the cache until it is destroyed.
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
                                              const rocksdb::Snapshot* snapshot, bool may_wait = true,
-                                             uint64_t skipped_max = 0) const;
+                                             uint64_t skipped_max = 0, bool pins_blocks = false) const;
+  // Triples the block cache, but adds at most 32 MiB, while any result of this method exists. The result must not
+  // outlive this object. Thread-safe.
+  std::shared_ptr<void> EnlargeCache() const;
   // SideBySide calls `read` on several threads in parallel, and returns when all of those calls have returned. Each
   // call obtains indexes below `count` from `next`, until `next` returns false.
   using Next = absl::FunctionRef<bool(size_t& next)>;
   void SideBySide(size_t count, absl::FunctionRef<void(Next next)> read) const;
   // Prefetches in parallel the first row at or after each key. With `is_exact` it reads only exact matches, which is
-  // cheaper. Thread-safe.
-  void Read(rocksdb::ColumnFamilyHandle* family, const std::vector<std::string>& keys, bool is_exact) const;
+  // cheaper, and stores them in `rows`, which is null or has an element for each key. Thread-safe.
+  void Read(rocksdb::ColumnFamilyHandle* family, const std::vector<std::string>& keys, bool is_exact,
+            rocksdb::PinnableSlice* rows = nullptr) const;
 
   // Returns true if Open has created the database.
   bool is_new() const { return is_new_; }
@@ -231,6 +237,7 @@ class StateFiles final {
   // Reads which copy of the state machine's data (state) is marked as active, and removes the other copies, which
   // snapshot restores have left behind.
   absl::Status OpenStates();
+  void ResizeCache(int more_enlargements) const;
   // Accepts the stored state (see Open): allows changes to the directory from now on, and removes the leftovers of
   // earlier processes.
   void Accept();
@@ -267,6 +274,9 @@ class StateFiles final {
   std::mutex droppable_mutex_;  // Guards `droppable_`.
   RowRange droppable_;
   std::shared_ptr<rocksdb::Cache> blocks_;
+  mutable std::atomic<uint64_t> cache_bytes_ = 0;  // This is the size of `blocks_` without an enlargement.
+  mutable std::mutex enlargements_mutex_;
+  mutable int enlargements_ = 0;  // Counts the results of EnlargeCache that exist.
   std::shared_ptr<rocksdb::Statistics> statistics_;
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;

@@ -692,32 +692,33 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc kvsm/disk/cursors.h kvsm/disk/database.cc
     kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h
     kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc kvsm/disk/key_cache.h
-    kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h kvsm/disk/prefetch.cc
-    kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h kvsm/disk/tombstones.cc
-    kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h kvsm/memory/memory_engine.cc
-    kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc
-    kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h kvsm/znodes/batch.cc kvsm/znodes/batch.h
-    kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc kvsm/znodes/journal.h kvsm/znodes/jute.cc
-    kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h kvsm/znodes/observer.h kvsm/znodes/path.cc
-    kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h kvsm/znodes/protocol.h kvsm/znodes/quota.h
-    kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/recovered_sessions.h kvsm/znodes/request.cc
-    kvsm/znodes/request.h kvsm/znodes/row_format.cc kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc
-    kvsm/znodes/row_loader.h kvsm/znodes/rows.h kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc
-    kvsm/znodes/sessions.h kvsm/znodes/state.cc kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h
-    kvsm/znodes/test_state.h kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc
-    kvsm/znodes/tree.h kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
-    kvsm/znodes/model/log_model.h kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc
-    kvsm/znodes/model/rules.h runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h
-    runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h
-    runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/half_close.h runtime/lifetime.h
-    runtime/link_progress.cc runtime/link_progress.h runtime/little_endian.h runtime/log_store.h
-    runtime/message_sender.h runtime/network.h runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc
-    runtime/prometheus_text.h runtime/remedy.cc runtime/remedy.h runtime/shell_word.h runtime/snapshot_store.h
-    runtime/task_queue.h runtime/version.h runtime/limits/admission_queue.cc runtime/limits/admission_queue.h
-    runtime/limits/connection_turns.cc runtime/limits/connection_turns.h runtime/limits/memory_budget.cc
-    runtime/limits/memory_budget.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
-    runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
-    runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
+    kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h kvsm/disk/pins.h
+    kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h
+    kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h
+    kvsm/memory/memory_engine.cc kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc
+    kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h
+    kvsm/znodes/batch.cc kvsm/znodes/batch.h kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc
+    kvsm/znodes/journal.h kvsm/znodes/jute.cc kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h
+    kvsm/znodes/observer.h kvsm/znodes/path.cc kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h
+    kvsm/znodes/protocol.h kvsm/znodes/quota.h kvsm/znodes/reads.cc kvsm/znodes/reads.h
+    kvsm/znodes/recovered_sessions.h kvsm/znodes/request.cc kvsm/znodes/request.h kvsm/znodes/row_format.cc
+    kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc kvsm/znodes/row_loader.h kvsm/znodes/rows.h
+    kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc kvsm/znodes/sessions.h kvsm/znodes/state.cc
+    kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h kvsm/znodes/test_state.h kvsm/znodes/transaction.cc
+    kvsm/znodes/transaction.h kvsm/znodes/tree.cc kvsm/znodes/tree.h kvsm/znodes/model/generator.cc
+    kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc kvsm/znodes/model/log_model.h
+    kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc kvsm/znodes/model/rules.h
+    runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc
+    runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h runtime/durations.h runtime/entropy.h
+    runtime/files.cc runtime/files.h runtime/half_close.h runtime/lifetime.h runtime/link_progress.cc
+    runtime/link_progress.h runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h
+    runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/remedy.cc
+    runtime/remedy.h runtime/shell_word.h runtime/snapshot_store.h runtime/task_queue.h runtime/version.h
+    runtime/limits/admission_queue.cc runtime/limits/admission_queue.h runtime/limits/connection_turns.cc
+    runtime/limits/connection_turns.h runtime/limits/memory_budget.cc runtime/limits/memory_budget.h
+    runtime/codec/codec.proto runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h
+    runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h
+    runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
     runtime/driver/append_queue.cc runtime/driver/append_queue.h runtime/driver/applier.cc runtime/driver/applier.h
     runtime/driver/apply_backlog.h runtime/driver/apply_delay.h runtime/driver/background_source.h
     runtime/driver/catch_up_throttle.cc runtime/driver/catch_up_throttle.h runtime/driver/cluster_note.cc

@@ -78,9 +78,9 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
         // The hub delivers events that were compacted a moment ago, but the successor at that revision cannot be read.
         const kvsm::Revision compacted = context_.keys().compact_revision();
         if (event.kv().mod_revision() < compacted) return OnCompacted(watch, compacted);
-        if (Follow(event.kv().mod_revision(), revision)) continue;
-        missed_at_ = event.kv().mod_revision();
-        return RestartLater();
+        // Reading the disk for each past leader could take for ever, so a miss goes on with the present one, as etcd
+        // does.
+        if (!Follow(event.kv().mod_revision(), revision)) return RestartLater();
       }
     }
   }
@@ -139,7 +139,7 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
   LineSearch search_{prefix_, Line::EndOf(prefix_)};
   std::string elected_;
   Watch* watch_ = nullptr;
-  kvsm::Revision missed_at_ = 0;  // Unless this is 0, the stream goes on with the leader of this revision.
+  kvsm::Revision missed_at_ = 0;  // Unless this is 0, a restart is still searching the leader of this revision.
   bool is_restarting_ = false;
   bool awaits_room_ = false;
   bool closed_ = false;

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <memory>
 #include <tuple>
 #include <utility>
 
@@ -9,6 +10,8 @@
 #include "kvsm/api/election.pb.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/lock.pb.h"
+#include "kvsm/cache_misses.h"
+#include "kvsm/memory/memory_engine.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
 namespace lockstep::runtime {
@@ -313,6 +316,58 @@ TEST_F(LockServiceTest, AnObserverFindsTheSuccessorAfterACompaction) {
   calls[2]->Write(compaction.SerializeAsString());
   ASSERT_TRUE(cluster.Next(*observed, &seen));
   EXPECT_EQ(seen.kv().value(), "two");
+}
+
+// Each scan in this storage needs a load of its own.
+class ColdStorage final : public kvsm::Storage {
+ public:
+  std::unique_ptr<kvsm::Engine> MakeEngine() override { return std::make_unique<Engine>(); }
+
+ private:
+  class Engine final : public kvsm::MemoryEngine {
+    bool ScanSome(const kvsm::KeyRange& range, kvsm::Revision at, const kvsm::Slice& slice, Visitor visitor,
+                  std::string* next) const override {
+      if (kvsm::CacheMisses::IsAttempting(work()) && !std::exchange(is_loaded_, false)) {
+        throw kvsm::CacheMisses::Miss{absl::StrCat(work().done()), [this](uint64_t) { is_loaded_ = true; }};
+      }
+      return MemoryEngine::ScanSome(range, at, slice, visitor, next);
+    }
+
+    mutable bool is_loaded_ = false;
+  };
+};
+
+TEST(LockServiceOnASlowDisk, AnObserverDoesNotReadTheLineForEachPastLeader) {
+  ServiceCluster cluster(1);
+  cluster.storage = std::make_shared<ColdStorage>();
+  cluster.options.prefetch = [&cluster](const auto& load, const auto& done) {
+    load();
+    cluster.clock().RunAfter(1'000'000, done);
+  };
+  cluster.StartAll();
+  const uint32_t leader = cluster.cluster().AwaitLeader();
+  for (int i = 10; i <= 30; ++i) {
+    etcdserverpb::PutRequest put;
+    put.set_key(absl::StrCat("e/", i));
+    etcdserverpb::PutResponse response;
+    ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &response).ok());
+  }
+  v3electionpb::LeaderRequest named;
+  named.set_name("e");
+  const auto observed = cluster.Begin(leader, "/v3electionpb.Election/Observe");
+  observed->Write(named.SerializeAsString());
+  v3electionpb::LeaderResponse seen;
+  ASSERT_TRUE(cluster.Next(*observed, &seen));
+  for (int i = 10; i < 30; ++i) {
+    etcdserverpb::DeleteRangeRequest resignation;
+    resignation.set_key(absl::StrCat("e/", i));
+    etcdserverpb::DeleteRangeResponse response;
+    ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/DeleteRange", resignation, &response).ok());
+  }
+  for (int reports = 0; seen.kv().key() != "e/30"; ++reports) {
+    ASSERT_LT(reports, 3);
+    ASSERT_TRUE(cluster.Next(*observed, &seen));
+  }
 }
 
 TEST_F(LockServiceTest, ElectionsAreWonProclaimedObservedAndResigned) {
