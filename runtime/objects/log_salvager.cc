@@ -9,6 +9,8 @@
 #include "runtime/group/read_only_files.h"
 #include "runtime/log_store.h"
 #include "runtime/objects/log_replay.h"
+#include "runtime/objects/object_format.h"
+#include "runtime/objects/object_replica.h"
 
 namespace lockstep::runtime::objects {
 namespace {
@@ -131,7 +133,12 @@ void LogSalvager::TakeSnapshot(const std::shared_ptr<Job>& job) {
       host_.lifetime.Guard([done = job->done](const absl::StatusOr<Snapshot>& taken) { done(taken.status()); }));
 }
 
-void LogSalvager::RevealDamage() {
+void LogSalvager::RevealDamage(const ObjectTable& objects) {
+  objects.Scan(kLostWritesPrefix, [this, left = kListObjectsMax](const Object& object) mutable {
+    if (!object.key().starts_with(kLostWritesPrefix)) return false;
+    if (!object.chunks().empty()) unreadable_.push_back(object.chunks().front().entry);
+    return --left > 0;
+  });
   if (unreadable_.empty()) return;
   host_.reader.RunInBackground(
       [&packs = host_.packs, entries = std::exchange(unreadable_, {})] {

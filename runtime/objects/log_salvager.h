@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "runtime/multi/replica_machine.h"
+#include "runtime/objects/object_table.h"
 #include "runtime/objects/pack_label.h"
 #include "runtime/objects/replica_host.h"
 
@@ -24,7 +25,8 @@ class LogSalvager {
 
   void Salvage(const SurvivorLog& log, Completion done);
   // Makes the started replica read the chunks that Salvage could not, so that it reports their objects at once.
-  void RevealDamage();
+  // The lost writes among `objects` are read at every start, because no client would.
+  void RevealDamage(const ObjectTable& objects);
 
  private:
   struct Job;

@@ -146,6 +146,21 @@ TEST_F(LogSalvagerTest, ALeaderThatCannotSendItsLogCanBeRestarted) {
   ExpectLost({"missed"});
 }
 
+// The index of a full pack hides the damage from a start.
+TEST_F(LogSalvagerTest, LostWritesAreReportedAfterACrashInTheForcedRestart) {
+  ASSERT_EQ(Put("filler", 6000), absl::OkStatus());
+  clock_.Advance(kSecond);
+  processes_.clear();
+  DamageHead("small", 0);
+  Start(1);
+  clock_.Advance(kSecond);
+  ASSERT_EQ(Force(1), absl::OkStatus());
+  LosePower(1);
+  Start(1);
+  Settle();
+  EXPECT_NE(FindLostWrites(), "none");
+}
+
 TEST_F(LogSalvagerTest, ACrashAtAnyMomentLosesNothingMore) {
   processes_.clear();
   ASSERT_TRUE(Damage(1, "small"));

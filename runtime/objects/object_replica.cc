@@ -178,7 +178,7 @@ class AssembledReplica final : public ObjectReplica {
     if (!reclaimer_.has_value()) {
       reclaimer_.emplace(host_, *group_, objects_.state(), store_, exchange_);
       scrubber_.emplace(host_, context_.entropy, fetcher_, [this] { return objects_.FreezeObjects(); });
-      salvager_.RevealDamage();
+      salvager_.RevealDamage(objects_.state().objects());
     }
     return true;
   }

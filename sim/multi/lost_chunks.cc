@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "runtime/objects/object_format.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/recovery.h"
@@ -169,9 +170,10 @@ bool Recovery::ServeWithLostChunks(GroupRecord& group, Host& survivor) {
     const std::vector<std::string> lost = ListLostKeys(survivor, group.id);
     return lost.empty() ? "" : lost.front();
   });
-  Await(name("the survivor needs no lost chunk"), [&survivor, &group] {
+  Await(name("the survivor needs no lost chunk"), [&survivor, &group]() -> std::string {
     const auto* const working = FindWorkingObjects(survivor, group.id);
-    return working != nullptr && working->status().packs.missing_entries == 0 ? "" : "it does";
+    if (working != nullptr && working->status().packs.missing_entries == 0) return "";
+    return "it does, and lists these keys as lost: " + absl::StrJoin(ListLostKeys(survivor, group.id), ", ");
   });
   if (!Finish("LostChunksSurvived")) return false;
   group.replicas[id].is_damaged = false;
