@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kvsm/cache_misses.h"
 #include "kvsm/range_request.h"
 
 namespace lockstep::runtime {
@@ -15,17 +16,21 @@ bool CanRead(const kvsm::Machine& keys, kvsm::Revision at) {
 
 std::optional<mvccpb::KeyValue> LineSearch::FindFirstAt(const kvsm::Machine& keys, kvsm::Revision at) {
   if (!CanRead(keys, at)) return std::nullopt;
-  if (progress_.at != at || progress_.before != kFirst) progress_ = {.at = at};
+  if (progress_.at != at || progress_.before != kFirst) progress_ = {.begun_at = at};
   return Complete(keys, at);
 }
 
-// A key that is created later goes to the end of the line, so an earlier scan holds for as long as its key exists.
+// A key that is created later goes to the end of the line, so an earlier scan holds for as long as its key exists, even
+// if it has read several revisions. Only a scan of one revision can show that the whole line was empty.
 std::optional<mvccpb::KeyValue> LineSearch::FindBefore(const kvsm::Machine& keys, kvsm::Revision created) {
-  if (progress_.before == created && CanRead(keys, progress_.at)) {
+  if (progress_.at != 0 && progress_.before == created && CanRead(keys, keys.revision())) {
+    if (!progress_.is_complete && !CanRead(keys, progress_.at)) progress_.at = keys.revision();
     std::optional<mvccpb::KeyValue> found = Complete(keys, kvsm::kNewest);
-    if (found.has_value() || progress_.created == 0) return found;
+    const bool is_none = progress_.created == 0 && (created != kFirst || progress_.at == progress_.begun_at);
+    if (found.has_value() || is_none) return found;
+    if (kvsm::CacheMisses* const misses = keys.work().misses()) misses->OnAdvanced();
   }
-  progress_ = {.at = keys.revision(), .before = created};
+  progress_ = {.begun_at = keys.revision(), .before = created};
   return CanRead(keys, progress_.at) ? Complete(keys, kvsm::kNewest) : std::nullopt;
 }
 
@@ -34,7 +39,7 @@ std::optional<mvccpb::KeyValue> LineSearch::Complete(const kvsm::Machine& keys, 
     const kvsm::Revision created = version.create_revision;
     const bool is_better = progress_.before == kFirst ? progress_.created == 0 || created < progress_.created
                                                       : progress_.created < created && created < progress_.before;
-    if (is_better) {
+    if (is_better && created <= progress_.begun_at) {
       progress_.key = version.key;
       progress_.created = created;
     }

@@ -21,17 +21,23 @@ class LineSearch {
 
   // Returns the oldest key at revision `at`, or nothing if that revision is compacted.
   std::optional<mvccpb::KeyValue> FindFirstAt(const kvsm::Machine& keys, kvsm::Revision at);
-  // Returns the oldest key that exists now, or nothing if there was none at some revision since the first call.
+  // Returns the oldest key that exists now, or nothing if there was none at revision(), which is not before the first
+  // call.
   std::optional<mvccpb::KeyValue> FindFirst(const kvsm::Machine& keys) { return FindBefore(keys, kFirst); }
   // Returns the youngest key that exists now, and was created before the revision `created`, which is not in the
   // future.
   std::optional<mvccpb::KeyValue> FindBefore(const kvsm::Machine& keys, kvsm::Revision created);
 
+  kvsm::Revision revision() const { return progress_.at; }
+  // Forgets the last question, so that the next call counts as the first.
+  void Reset() { progress_ = {}; }
+
  private:
   static constexpr kvsm::Revision kFirst = 0;
 
   struct Progress {
-    kvsm::Revision at = 0;
+    kvsm::Revision begun_at = 0;
+    kvsm::Revision at = begun_at;  // The scan reads this revision. A compaction moves it to the present.
     kvsm::Revision before = kFirst;
     std::string next{};  // The scan resumes at this key.
     bool is_complete = false;

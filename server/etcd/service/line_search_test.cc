@@ -51,6 +51,13 @@ class LineSearchTest : public testing::Test {
     deletion.set_key(key);
     Apply(kvsm::CommandKind::kDeleteRange, deletion);
   }
+  void PutAndCompact(const std::string& key) {
+    const kvsm::CacheMisses::Scope may_wait(keys.work(), nullptr);
+    Put(key);
+    etcdserverpb::CompactionRequest compaction;
+    compaction.set_revision(keys.revision());
+    Apply(kvsm::CommandKind::kCompact, compaction);
+  }
 
   // Returns the key that `find` finds without waiting for the disk. `meanwhile` runs after its third miss.
   std::string Resume(const std::function<Found()>& find, const std::function<void()>& meanwhile) {
@@ -88,15 +95,22 @@ TEST_F(LineSearchTest, PassesOverAKeyThatHasGoneToTheEndOfTheLine) {
   EXPECT_EQ(Resume([this] { return search.FindBefore(keys, 4); }, [] {}), "none");
 }
 
-TEST_F(LineSearchTest, BeginsAnewAfterACompaction) {
-  const auto compact = [this] {
-    Delete("n/d");
-    etcdserverpb::CompactionRequest compaction;
-    compaction.set_revision(keys.revision());
-    Apply(kvsm::CommandKind::kCompact, compaction);
+TEST_F(LineSearchTest, GoesOnThroughCompactions) {
+  const auto find = [this] {
+    PutAndCompact("other");
+    return search.FindFirst(keys);
   };
-  EXPECT_EQ(Resume([this] { return search.FindFirst(keys); }, compact), "n/b");
+  EXPECT_EQ(Resume(find, [] {}), "n/d");
   EXPECT_EQ(search.FindFirstAt(keys, 6), std::nullopt);
+}
+
+TEST_F(LineSearchTest, FindsAFirstThatWasCreatedBehindTheScan) {
+  const auto replace_all = [this] {
+    Put("n/0");
+    for (const char* key : {"n/a", "n/b", "n/c", "n/d", "n/e"}) Delete(key);
+    PutAndCompact("n/z");
+  };
+  EXPECT_EQ(Resume([this] { return search.FindFirst(keys); }, replace_all), "n/0");
 }
 
 }  // namespace

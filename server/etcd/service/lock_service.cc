@@ -100,13 +100,17 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
     EndWatch();
     awaits_room_ = !Accepts(0);
     if (awaits_room_) return true;
-    const kvsm::Revision now = context_.keys().revision();
-    if (missed_at_ == 0 || missed_at_ < context_.keys().compact_revision()) missed_at_ = now;
-    if (!Follow(missed_at_, now)) return false;
+    const kvsm::Machine& keys = context_.keys();
+    std::optional<mvccpb::KeyValue> first;
+    if (!kvsm::CacheMisses::Attempt(keys.work(), [&] { first = search_.FindFirst(keys); })) return false;
+    const kvsm::Revision at = first.has_value() ? keys.revision() : search_.revision();
+    search_.Reset();
+    elected_.clear();
+    if (first.has_value()) Tell(*first, at);
     WatchWish wish;
     wish.key = prefix_;
     wish.range_end = Line::EndOf(prefix_);
-    wish.first = std::exchange(missed_at_, 0) + 1;
+    wish.first = at + 1;
     watch_ = hub_.Begin(std::move(wish), *this);
     return true;
   }
@@ -118,7 +122,8 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
     elected_.clear();
     const kvsm::Machine& keys = context_.keys();
     std::optional<mvccpb::KeyValue> first;
-    if (!kvsm::CacheMisses::Attempt(keys.work(), [&] { first = search_.FindFirstAt(keys, at); })) return false;
+    LineSearch search(prefix_, Line::EndOf(prefix_));
+    if (!kvsm::CacheMisses::Attempt(keys.work(), [&] { first = search.FindFirstAt(keys, at); })) return false;
     if (first.has_value()) Tell(*first, revision);
     return true;
   }
@@ -136,10 +141,9 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
   const std::string prefix_;
   const Call call_;
   const kvsm::Asker asker_;
-  LineSearch search_{prefix_, Line::EndOf(prefix_)};
+  LineSearch search_{prefix_, Line::EndOf(prefix_)};  // Only Restart uses it.
   std::string elected_;
   Watch* watch_ = nullptr;
-  kvsm::Revision missed_at_ = 0;  // Unless this is 0, a restart is still searching the leader of this revision.
   bool is_restarting_ = false;
   bool awaits_room_ = false;
   bool closed_ = false;
