@@ -156,6 +156,8 @@ absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& da
   return finder.Commands();
 }
 
+bool SessionEnder::CanRead(const znodes::State& state) { return !state.is_in_transaction(); }
+
 std::vector<std::string> SessionEnder::NextBatches(const znodes::State& state) {
   std::vector<std::string> batches;
   if (!sessions_.has_value()) {

@@ -30,8 +30,10 @@ absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& da
 // ends those sessions, and spares the later ones.
 class SessionEnder {
  public:
+  // Returns true if no transaction of `state` is partly applied.
+  static bool CanRead(const znodes::State& state);
   // Returns the batches to submit next, or none if the work is done or a recovery has just done it.
-  // Requires: the last batches have been answered, and no transaction of `state` is partly applied.
+  // Requires: the last batches have been answered, and CanRead(state).
   std::vector<std::string> NextBatches(const znodes::State& state);
   // Reports that one of those batches has been applied.
   void OnApplied() { has_stand_in_ = true; }

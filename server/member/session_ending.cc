@@ -5,8 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "kvsm/znodes/state.h"
-
 namespace lockstep::runtime {
 
 SessionEnding::SessionEnding(const Member& member)
@@ -32,7 +30,7 @@ void SessionEnding::Continue() {
   if (!member_.publication.is_done()) return ContinueSoon();
   const znodes::State* const state = member_.machine.state()->znodes();
   if (state == nullptr) return RemoveMarker();
-  if (state->is_in_transaction() || is_corrupt() || !member_.store.is_open()) return ContinueSoon();
+  if (!SessionEnder::CanRead(*state) || is_corrupt() || !member_.store.is_open()) return ContinueSoon();
   const std::vector<std::string> batches = ender_.NextBatches(*state);
   if (batches.empty()) return RemoveMarker();
   member_.seldom.Warn("ending ZooKeeper's sessions",
