@@ -244,7 +244,8 @@ std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHand
   if (!may_wait) options.read_tier = rocksdb::kBlockCacheTier;
   options.snapshot = snapshot;
   options.max_skippable_internal_keys = skipped_max;
-  options.pin_data = pins_blocks;
+  // RocksDB releases pinned tables in the order of their addresses, which then decides what the caches evict.
+  options.pin_data = pins_blocks && !options_.environment->must_be_reproducible();
   options.total_order_seek = !is_point;
   options.prefix_same_as_start = is_point;
   options.fill_cache = snapshot == nullptr;

@@ -158,7 +158,7 @@ class StateFiles final {
   // `snapshot`, it reads as of that snapshot and does not fill the block cache, which suits a full scan. If
   // `may_wait` is false, it reports an error instead of reading from disk. The iterator's status becomes Incomplete
   // if a single Seek or Next skips `skipped_max` deleted rows; 0 means no limit. If `pins_blocks` is true, each block
-  // that it passes stays in the cache until it is destroyed.
+  // that it passes stays in the cache until it is destroyed, unless the environment must be reproducible.
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
                                              const rocksdb::Snapshot* snapshot, bool may_wait = true,
                                              uint64_t skipped_max = 0, bool pins_blocks = false) const;

@@ -32,6 +32,8 @@ class StorageEnvironment {
   virtual std::unique_ptr<rocksdb::Env> MakeEnv(const std::shared_ptr<rocksdb::FileSystem>& files) = 0;
   // Returns how many table files one database may keep open.
   virtual int open_files_max() const = 0;
+  // Returns true if the same calls must read the same blocks in every run, whatever the addresses in memory.
+  virtual bool must_be_reproducible() const { return false; }
   // Lowers the scheduling priority of the thread that runs compactions.
   virtual void LowerCompactionPriority() = 0;
 

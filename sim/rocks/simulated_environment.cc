@@ -103,6 +103,7 @@ class SimulatedEnvironment final : public runtime::StorageEnvironment {
     return std::make_unique<SimulatedEnv>(files, threads_, clock_);
   }
   int open_files_max() const override { return open_files_max_; }
+  bool must_be_reproducible() const override { return true; }
   void LowerCompactionPriority() override {}
 
   std::jthread StartThread(std::function<void()> work) override {
