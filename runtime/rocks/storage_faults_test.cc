@@ -201,6 +201,32 @@ TEST_F(StorageFaultsTest, DamagedTablePropertiesAreRefused) {
   EXPECT_EQ(CountRows(), 1U);
 }
 
+// Before format 6, a footer has no checksum, so a flipped bit can name another block as the index.
+TEST_F(StorageFaultsTest, AFooterThatNamesAnotherIntactBlockIsRefused) {
+  if (kTableFormat >= 6) GTEST_SKIP() << "the footer has a checksum";
+  ASSERT_TRUE(AddRow().ok());
+  tables_.reset();
+  int tables = 0;
+  for (const auto& [path, content] : ReadFiles()) {
+    if (path.extension() != ".sst") continue;
+    ++tables;
+    rocksdb::SstFileReader intact({});
+    ASSERT_TRUE(intact.Open(path).ok());
+    const uint64_t first_block_bytes = intact.GetTableProperties()->data_size - 5;
+    ASSERT_LT(first_block_bytes, 128U);
+    size_t index_handle = content.size() - 52;
+    for (int varints = 0; varints < 2;) varints += (content[index_handle++] & 0x80) == 0 ? 1 : 0;
+    const std::string first_block = {0, static_cast<char>(first_block_bytes), 0, 0};
+    std::ofstream(path, std::ios::binary) << std::string(content).replace(index_handle, 4, first_block);
+    const absl::Status status = Open();
+    EXPECT_NE(status.message().find("footer"), std::string::npos) << status;
+    std::ofstream(path, std::ios::binary) << content;
+  }
+  EXPECT_GT(tables, 0);
+  ASSERT_TRUE(Open().ok());
+  EXPECT_EQ(CountRows(), 1U);
+}
+
 // Before format 6, the simulator does not inject this fault, because RocksDB's checksums accept it.
 TEST_F(StorageFaultsTest, ABlockOfAnotherTableIsDetectedSinceFormat6) {
   for (int i = 0; i < 2; ++i) ASSERT_TRUE(AddRow().ok());

@@ -11,13 +11,13 @@
 #include <functional>
 #include <map>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "runtime/rocks/cached_only.h"
 #include "runtime/rocks/manifest_tail.h"
 #include "runtime/rocks/rocksdb_options.h"
 #include "runtime/rocks/state_folders.h"
+#include "runtime/rocks/table_metadata.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -27,24 +27,6 @@ using rocksdb::FSRandomAccessFile;
 using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
-
-// RocksDB parses a table's properties block before it verifies the checksum, and fails an assertion if a damaged bit
-// announces a hash index, which that block never has. Returns an error if `block` is such a block, and else `read`.
-IOStatus CheckPropertiesBlock(const IOStatus& read, const rocksdb::Slice& block) {
-  // The block begins with three sizes and a key. It ends with its one restart offset, the number of such offsets with
-  // the flag of the index, a compression type and a checksum.
-  constexpr size_t kSizesBytes = 3;
-  constexpr size_t kEndBytes = 13;
-  constexpr size_t kBlockBytesMax = 4000;  // A longer read may be read-ahead, which can begin within a user's value.
-  if (!read.ok() || block.size() < kEndBytes || block.size() > kBlockBytesMax) return read;
-  const std::string_view bytes(block.data(), block.size());
-  if (!bytes.substr(kSizesBytes).starts_with("rocksdb.")) return read;
-  const std::string_view end = bytes.substr(bytes.size() - kEndBytes);
-  // If the block's size is damaged instead, any of its bytes stand in those places. Read-ahead ends with the file.
-  constexpr std::string_view kEndOfTable = "\xf7\xcf\xf4\x85\xb7\x41\xe2\x88";
-  const bool has_index = (end[7] & 0x80) != 0 && !end.ends_with(kEndOfTable);
-  return has_index ? IOStatus::Corruption("the properties of a table are damaged") : read;
-}
 
 // ReadResults caches the reads of one table file, mapping each (offset, size) to the bytes that were read. It ends up
 // holding the table's index, its filter and a few data blocks.
@@ -60,10 +42,10 @@ class RepeatableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
                 IODebugContext* debug) const override {
     if (const auto known = results_->find({offset, size}); known != results_->end()) {
       *result = rocksdb::Slice(scratch, known->second.copy(scratch, size));
-      return IOStatus::OK();
+      return metadata_.OnRead(offset, known->second);
     }
     IOStatus status = target()->Read(offset, size, options, result, scratch, debug);
-    status = CheckPropertiesBlock(status, *result);
+    if (status.ok()) status = metadata_.OnRead(offset, result->ToStringView());
     if (status.ok()) results_->emplace(std::pair(offset, size), result->ToString());
     return status;
   }
@@ -73,6 +55,7 @@ class RepeatableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
 
  private:
   const std::shared_ptr<ReadResults> results_;
+  mutable TableMetadataCheck metadata_;
 };
 
 // RepeatableTable is a file system for opening one table file several times. All handles share one cache of
@@ -106,14 +89,14 @@ class GuardedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
 
   IOStatus Read(uint64_t offset, size_t size, const IOOptions& options, rocksdb::Slice* result, char* scratch,
                 IODebugContext* debug) const override {
-    constexpr size_t kFooterBytes = 53;
     if (CachedOnly::IsInForce()) return IOStatus::Busy("the block is not cached");
     if (open_verified_ != nullptr) {
       const OpenVerified open = std::exchange(open_verified_, nullptr);
-      if (IOStatus status = size == kFooterBytes ? open(&verified_) : IOStatus::OK(); !status.ok()) return status;
+      if (IOStatus status = size == kTableFooterBytes ? open(&verified_) : IOStatus::OK(); !status.ok()) return status;
     }
     if (verified_ != nullptr) return verified_->Read(offset, size, options, result, scratch, debug);
-    return CheckPropertiesBlock(target()->Read(offset, size, options, result, scratch, debug), *result);
+    IOStatus status = target()->Read(offset, size, options, result, scratch, debug);
+    return status.ok() ? metadata_.OnRead(offset, result->ToStringView()) : status;
   }
   IOStatus Prefetch(uint64_t offset, size_t size, const IOOptions& options, IODebugContext* debug) override {
     if (CachedOnly::IsInForce()) return IOStatus::OK();
@@ -122,9 +105,10 @@ class GuardedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   }
 
  private:
-  // These members change only at the first access, before RocksDB shares the file between threads.
+  // These members change only at the first accesses, before RocksDB shares the file between threads.
   mutable OpenVerified open_verified_;
   mutable std::unique_ptr<FSRandomAccessFile> verified_;
+  mutable TableMetadataCheck metadata_;
 };
 
 class VerifyingFileSystem final : public rocksdb::FileSystemWrapper {
@@ -168,7 +152,10 @@ class VerifyingFileSystem final : public rocksdb::FileSystemWrapper {
     options.env = env.get();
     options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(uncached));
     rocksdb::SstFileReader reader(options);
-    if (rocksdb::Status status = reader.Open(path); !status.ok() || !IsUnfinishedPath(path)) return status;
+    if (rocksdb::Status status = reader.Open(path); !status.ok()) return status;
+    // Without its properties, RocksDB would go on, and misread the index.
+    if (reader.GetTableProperties() == nullptr) return rocksdb::Status::Corruption(path, "the properties are damaged");
+    if (!IsUnfinishedPath(path)) return rocksdb::Status::OK();
     const std::unique_ptr<rocksdb::Iterator> rows(reader.NewIterator({}));
     rows->SeekToFirst();
     if (rows->Valid()) rows->SeekToLast();

@@ -7,7 +7,7 @@
 // When RocksDB opens such a table (IsUnfinishedPath in state_folders.h), this file system therefore makes both seeks
 // first, and fails the open if either fails. It keeps the verified blocks in memory until the table is closed, so
 // RocksDB's own seeks do not depend on the disk. In the same way, it verifies a table that is not open before RocksDB
-// reads that table's properties. Of all other reads, it checks only one flag in the block with those properties.
+// reads that table's properties. Of all other reads, it checks only the metadata (table_metadata.h).
 //
 // It also hides the torn tail of a MANIFEST (manifest_tail.h), and enforces CachedOnly (cached_only.h).
 #ifndef LOCKSTEP_RUNTIME_ROCKS_VERIFYING_FILE_SYSTEM_H_

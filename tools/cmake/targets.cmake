@@ -269,7 +269,7 @@ lockstep_library(lockstep.runtime.rocks.rocks
   DIRECTORY runtime/rocks
   SOURCES deferring_file_system.cc disk_tables.cc manifest_tail.cc options_file_system.cc rocksdb_options.cc
     sorted_files.cc state_copy.cc state_files.cc state_files_writes.cc state_folders.cc storage_environment.cc
-    table_scrub.cc verifying_file_system.cc
+    table_metadata.cc table_scrub.cc verifying_file_system.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.descriptors.descriptors lockstep.runtime.machine.machine lockstep.runtime.runtime pkg:rocksdb)
@@ -817,14 +817,15 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/rocks/sorted_files.cc runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h
     runtime/rocks/state_files.cc runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc
     runtime/rocks/state_folders.cc runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc
-    runtime/rocks/storage_environment.h runtime/rocks/table_scrub.cc runtime/rocks/table_scrub.h
-    runtime/rocks/verifying_file_system.cc runtime/rocks/verifying_file_system.h runtime/storage/blobs/data_log.cc
-    runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc runtime/storage/blobs/file_data_store.h
-    runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h runtime/storage/packs/pack_file.cc
-    runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h
-    runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc
-    runtime/storage/packs/pack_writer.h runtime/storage/packs/scrub_mark.cc runtime/storage/packs/scrub_mark.h
-    runtime/storage/segments/blocks.h runtime/storage/segments/segment_pool.cc runtime/storage/segments/segment_pool.h
+    runtime/rocks/storage_environment.h runtime/rocks/table_metadata.cc runtime/rocks/table_metadata.h
+    runtime/rocks/table_scrub.cc runtime/rocks/table_scrub.h runtime/rocks/verifying_file_system.cc
+    runtime/rocks/verifying_file_system.h runtime/storage/blobs/data_log.cc runtime/storage/blobs/data_log.h
+    runtime/storage/blobs/file_data_store.cc runtime/storage/blobs/file_data_store.h runtime/storage/packs/catalog.cc
+    runtime/storage/packs/catalog.h runtime/storage/packs/pack_file.cc runtime/storage/packs/pack_file.h
+    runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h runtime/storage/packs/pack_store.cc
+    runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc runtime/storage/packs/pack_writer.h
+    runtime/storage/packs/scrub_mark.cc runtime/storage/packs/scrub_mark.h runtime/storage/segments/blocks.h
+    runtime/storage/segments/segment_pool.cc runtime/storage/segments/segment_pool.h
     runtime/storage/shared_log/committer.cc runtime/storage/shared_log/committer.h
     runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
     runtime/storage/shared_log/frame_writer.cc runtime/storage/shared_log/frame_writer.h
