@@ -33,9 +33,11 @@ void PeerMonitor::OnDisconnected(NodeId peer, const absl::Status& why, bool was_
   if (logged) state.logged_up = false;
 }
 
-std::string PeerMonitor::AddressConflict() const {
+std::string PeerMonitor::AddressConflict(const Configuration& configuration) const {
+  const NodeSet members = configuration.Members();
   for (const auto& [id, peer] : peers_) {
-    if (!peer.conflict.empty()) return peer.conflict;
+    // A member that has taken over the address of a removed one finds its predecessor in old entries.
+    if (!peer.conflict.empty() && (members.empty() || members.contains(id))) return peer.conflict;
   }
   return "";
 }

@@ -33,8 +33,8 @@ class PeerMonitor {
   void LogUnreachableVoters(const Configuration& configuration, NodeId self);
 
   // Returns the error of an attempt to call a peer that has reached this member itself, or the empty string. The error
-  // stays until the next attempt has another result.
-  std::string AddressConflict() const;
+  // stays until the next attempt has another result. Only the peers in `configuration` count, unless that is empty.
+  std::string AddressConflict(const Configuration& configuration = {}) const;
 
   // Adds the connection, traffic and round-trip metrics of each peer, under etcd's names.
   void AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,

@@ -53,6 +53,14 @@ TEST_F(PeerMonitorTest, LogsDisconnectionWithReasonAndReconnection) {
       << metrics.text();
 }
 
+TEST_F(PeerMonitorTest, ARemovedMemberAtTheOwnAddressIsNoConflict) {
+  const std::string error = "node 1 has reached itself at the address of 3";
+  watch.OnDisconnected({3, 0}, absl::PermissionDeniedError(error), false);
+  EXPECT_EQ(watch.AddressConflict({}), error);
+  EXPECT_EQ(watch.AddressConflict(three), error);
+  EXPECT_EQ(watch.AddressConflict({.voters = {{1, 0}, {2, 0}}}), "");
+}
+
 TEST_F(PeerMonitorTest, ExportsPeerMetrics) {
   watch.OnDisconnected({2, 0}, Refused(), false);
   Durations trips;

@@ -89,7 +89,7 @@ std::map<std::string, std::string> Vitals::Checks() const {
     disk = "the last snapshot has failed: see this member's log";
   return {{"admission", calls_.Overload()},
           {"disk", std::move(disk)},
-          {"peer_address", from_.node_monitor.peers().AddressConflict()}};
+          {"peer_address", from_.node_monitor.peers().AddressConflict(from_.node.group().state().configuration())}};
 }
 
 void Vitals::AddMetrics(MetricsText& metrics) const {
