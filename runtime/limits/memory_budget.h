@@ -116,6 +116,10 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   bool has_room_for_connection() const { return room(Account::kConnections) >= 2 * (kConnectionBytes + kTlsBytes); }
   // Returns the size of the largest response that fits beside the data, the connections and the watches.
   size_t response_bytes_max() const;
+  // Returns the unread bytes beyond which the cap on responses ends a client at once, even if it is the only one.
+  size_t unread_bytes_max() const {
+    return kAllowanceBytes + limits_.caps[Account::kResponses] + limits_.response_bytes_max;
+  }
 
   size_t waiting() const;
   uint64_t refusals() const { return refusals_; }

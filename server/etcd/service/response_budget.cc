@@ -47,6 +47,11 @@ size_t ResponseBudget::limit() const {
   return std::min<size_t>(options_.response_bytes_max, std::max(memory_->response_bytes_max(), echo_bytes_max()));
 }
 
+// A larger message would end its stream at once, and its client would ask for it again for ever.
+size_t ResponseBudget::events_limit() const {
+  return std::max(std::min(memory_->scale(Account::kWatches), memory_->unread_bytes_max()), limit());
+}
+
 Draft ResponseBudget::DraftStreamed() { return {memory_, std::max(events_limit(), 2 * kPairBytesMax) + kStepBytes}; }
 
 // A reply exists twice while it is copied. It must not overdraw the budget, which would close a connection.

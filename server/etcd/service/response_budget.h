@@ -39,7 +39,7 @@ class ResponseBudget {
   // Returns the size of the largest response, which shrinks as the store grows.
   size_t limit() const;
   // Returns the size limit of the events that one watch receives together.
-  size_t events_limit() const { return std::max(memory_->scale(Account::kWatches), limit()); }
+  size_t events_limit() const;
   // Returns the size up to which a response is small.
   size_t small_bytes() const { return small_bytes_; }
   // Returns the work (kvsm::Work) up to which a read is short. One unit copies about a kilobyte.

@@ -281,8 +281,10 @@ uint64_t WatchHub::pool_bytes() const {
 bool WatchHub::is_full() const {
   constexpr uint64_t kSlicesPerPass = 64;
   constexpr uint64_t kPassesInPool = 32;
-  return pass_->encoded_bytes > std::min({kSlicesPerPass * options_.watch_slice_bytes_max, pool_bytes() / kPassesInPool,
-                                          std::max(options_.watch_bytes_max, options_.response_bytes_max / 4) / 4});
+  const uint64_t deliverable = options_.memory != nullptr ? options_.memory->unread_bytes_max() : UINT64_MAX;
+  return pass_->encoded_bytes >
+         std::min({kSlicesPerPass * options_.watch_slice_bytes_max, pool_bytes() / kPassesInPool, deliverable / 4,
+                   std::max(options_.watch_bytes_max, options_.response_bytes_max / 4) / 4});
 }
 
 void WatchHub::EncodeFor(const Group& group, const VersionView& change, Event& event) {

@@ -542,6 +542,25 @@ TEST_F(WatchServiceTest, OnlyARevisionThatFitsNoResponseEndsItsWatch) {
   EXPECT_EQ(Events(*narrow, 122), "122:179-(" + value + ")");
 }
 
+TEST_F(WatchServiceTest, NoMessageIsSoLargeThatSmallBuffersEndItsStream) {
+  Begin(1, [](ServiceOptions& options) { options.response_bytes_max = 2000; });
+  for (int i = 100; i < 180; ++i) Put(std::to_string(i), std::string(1000, 'v'));
+  Delete("1", "2");
+  WatchCreateRequest create = All(2);
+  create.set_prev_kv(true);
+  const auto stream = Stream(leader);
+  stream->window_bytes = 0;
+  Write(*stream, create);
+  int events = 0;
+  WatchResponse response;
+  while (cluster->Next(*stream, &response) && !response.canceled()) {
+    events += response.events_size();
+    cluster->clock().Advance(1000);
+  }
+  EXPECT_EQ(events, 80);
+  EXPECT_EQ(response.compact_revision(), 83) << "the deletion fits into no message";
+}
+
 TEST_F(WatchServiceTest, ACompactionDuringTheCatchUpLeavesNoGap) {
   Begin(1, [](ServiceOptions& options) {
     options.slice = 4;
