@@ -274,7 +274,9 @@ void RequestRouter::WithdrawLost(int64_t now_micros) {
     attempt.losses = losses;
     if (!std::exchange(attempt.is_withdrawn, true)) ++open_.at(attempt.request).withdrawals;
     peers_.SendWithdrawal(attempt.leader, number, attempt.term);
-    if (++sent == options_.batch_max) return;
+    if (++sent < options_.batch_max) continue;
+    scheduler_.RunAfter(0, [this] { WithdrawLost(RunningMicros()); });
+    return;
   }
 }
 

@@ -287,6 +287,17 @@ TEST_F(RequestRouterTest, ALostRequestIsWithdrawnAndRepeated) {
   EXPECT_EQ(result_, "first");
 }
 
+TEST_F(RequestRouterTest, ManyLostRequestsAreWithdrawnWithinOneTick) {
+  constexpr size_t kRequests = 2500;
+  Elect(first_, 1);
+  for (size_t i = 0; i < kRequests; ++i) Route(origin_);
+  Pass();
+  origin_.sent.clear();
+  ++origin_.losses;
+  clock_.Advance(kTimeoutMicros / 60);
+  EXPECT_EQ(origin_.sent.size(), kRequests);
+}
+
 TEST_F(RequestRouterTest, AnAcceptedRequestCannotBeWithdrawn) {
   Elect(first_, 1);
   Route(origin_);
