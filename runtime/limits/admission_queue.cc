@@ -110,6 +110,14 @@ void AdmissionQueue::Wait(const Request& request, Resume resume) {
   expiry_timer_.Set(target_micros(), [this] { Expire(); });
 }
 
+void AdmissionQueue::ReleasePlaces() {
+  lifetime_.Renew();
+  in_flight_ = overtaking_ = 0;
+  bytes_in_turn_ = places_ = 0;
+  copies_.Set(0);
+  ResumeWaitersSoon();
+}
+
 bool AdmissionQueue::HasTooMuchAhead(const Request& request) const {
   if (bytes_in_turn_ > earned_bytes_ && bytes_in_turn_ - earned_bytes_ > request.bytes_ahead_max) return true;
   return memory_ != nullptr && copies_.bytes() > memory_->scale(Account::kWork) / kCopiesDivisor &&

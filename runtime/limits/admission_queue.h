@@ -94,6 +94,8 @@ class AdmissionQueue {
   Turn TryEnter(const Request& request);
   // `resume` is called once, in a later task. The caller bounds the memory of the waiting requests.
   void Wait(const Request& request, Resume resume);
+  // Stops counting the requests in flight, whose answers may never come. Their places then have no effect.
+  void ReleasePlaces();
 
   size_t waiting() const { return waiting_; }
   bool has_waiting(uint64_t source) const { return lines_.contains(source); }

@@ -61,6 +61,20 @@ class Node {
   int64_t asked_ = 0;
 };
 
+TEST(AdmissionQueueTest, ReleasedPlacesHoldUpNobody) {
+  Node node;
+  std::vector<AdmissionQueue::Turn> lost;
+  while (AdmissionQueue::Turn turn = node.queue.TryEnter({.timeout_micros = kTimeoutMicros}))
+    lost.push_back(std::move(turn));
+  node.finish_micros = node.Log(1000);
+  node.Ask({.source = 1});
+  node.queue.ReleasePlaces();
+  node.clock.Advance(2000);
+  EXPECT_EQ(node.answered[1], 1);
+  lost.clear();
+  EXPECT_TRUE(node.queue.is_idle());
+}
+
 TEST(AdmissionQueueTest, TenfoldOverloadKeepsTheGoodputAndServesAQuietSource) {
   for (const bool is_ordered : {false, true}) {
     for (const int64_t rate : {200, 1000, 5000}) {

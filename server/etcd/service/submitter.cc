@@ -146,6 +146,12 @@ void Submitter::CallLeader(const kvsm::Asker& asker, std::string method, std::st
       });
 }
 
+// A write that the snapshot covers, and whose reply was lost, waits until its timeout. It must not hold up later ones.
+void Submitter::OnRestored() {
+  router_.OnRestored();
+  admission_.ReleasePlaces();
+}
+
 bool Submitter::MayAwait(const Command& command) const { return router_.MayAwait(command.term, TagOf(command)); }
 
 void Submitter::OnApplied(const Command& command, std::string& reply) {

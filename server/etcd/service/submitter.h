@@ -74,8 +74,9 @@ class Submitter final : private RequestRouter::Protocol {
 
   // Takes note of a command that this node has applied. If it takes a long `reply`, it leaves kResponseOmitted there.
   void OnApplied(const Command& command, std::string& reply);
+  // Call it after a snapshot has replaced the state.
+  void OnRestored();
   // The following methods are described in RequestRouter.
-  void OnRestored() { router_.OnRestored(); }
   void OnRoleChanged(const State& state) { router_.OnRoleChanged(state); }
   void ReceiveFromPeer(NodeId source, std::string_view bytes) { router_.ReceiveFromPeer(source, bytes); }
   bool MayAwait(const Command& command) const;
