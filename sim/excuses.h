@@ -34,6 +34,7 @@ enum class Excuse : uint8_t {
   kTinyCache,
   kForceRepeated,
   kCompactionPause,
+  kSkippedLeader,
 };
 
 inline constexpr auto kExcuseNames = std::to_array<const char*>({
@@ -44,9 +45,9 @@ inline constexpr auto kExcuseNames = std::to_array<const char*>({
     "expiry waits for a transfer",        "failure is an injected error",    "restart during a flood",
     "operator destroyed a write",         "operator began a second history", "program quit during a procedure",
     "suspend leaves a clock running",     "loop reads past a tiny cache",    "operator left the forced flag on",
-    "RocksDB pauses after a full disk",
+    "RocksDB pauses after a full disk",   "cold observer skips a leader",
 });
-static_assert(kExcuseNames.size() == static_cast<size_t>(Excuse::kCompactionPause) + 1);
+static_assert(kExcuseNames.size() == static_cast<size_t>(Excuse::kSkippedLeader) + 1);
 
 // Counts `excuse` if it `applies`, and returns `applies`.
 inline bool Take(World& world, Excuse excuse, bool applies = true) {

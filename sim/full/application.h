@@ -51,6 +51,7 @@ struct ReplicaHost {
   std::function<void(const runtime::Command&)> on_command;
   uint32_t supported_version = 0;          // This is the highest cluster version that the process supports.
   std::function<bool()> is_writing_state;  // Returns true while the disk writes a snapshot or a backup.
+  int64_t sync_micros = 0;                 // The steady speeds add this much to each sync of the disk.
 };
 inline constexpr const char* kStateFolder = "state";
 

@@ -167,6 +167,7 @@ void StackNode::MakeReplica() {
   };
   host.supported_version = checks_.versions.ReleaseOf(number_);
   host.is_writing_state = [this] { return is_backing_up_ || snapshots_->taking(); };
+  host.sync_micros = world_.SyncMicros(number_);
   replica_ = application_.MakeReplica(host);
   if (runtime::DurableMachine* durable = replica_->machine().durable(); durable != nullptr) {
     // Until the driver has begun, the state is the one that was found on the disk.

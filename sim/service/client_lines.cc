@@ -21,11 +21,14 @@ void LineClients::Lock(uint32_t number) {
   request.set_lease(world_.choices.Below(3) == 2 ? BorrowLease() : leases_.AnyLease(number));
   // Without a lease the server takes one that lasts: only now and then.
   if (request.lease() == 0 && world_.choices.Below(4) != 0) return leases_.Grant(number);
+  if (!MayWait()) return Leader(number);
+  ++waiting_;
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("lock ", request.name(), " under lease ", request.lease()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
   calls_.Call(number, server, "/v3lockpb.Lock/Lock", asked.request, 6 * calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
+                --waiting_;
                 if (outcome.end != CallEnd::kOk) return calls_.Close(number, outcome, server);
                 const auto response = ReadMessage<v3lockpb::LockResponse>(outcome.response);
                 const Held held =
@@ -88,11 +91,14 @@ void LineClients::Campaign(uint32_t number) {
   request.set_lease(leases_.AnyLease(number));
   request.set_value(calls_.NewValue());
   if (request.lease() == 0) return leases_.Grant(number);
+  if (!MayWait()) return Leader(number);
+  ++waiting_;
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("campaign ", request.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
   calls_.Call(number, server, "/v3electionpb.Election/Campaign", asked.request, 6 * calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
+                --waiting_;
                 if (outcome.end != CallEnd::kOk) return calls_.Close(number, outcome, server);
                 const auto response = ReadMessage<CampaignResponse>(outcome.response);
                 const Held held =

@@ -38,6 +38,8 @@ class LineClients {
  private:
   // Returns the lease of any client, or 0.
   int64_t BorrowLease();
+  // Returns true if another client may wait in a line. In a calm run, the last one must keep the load going.
+  bool MayWait() const { return !world_.scenario.has_disturbances() || waiting_ + 1 < world_.scenario.clients; }
   void Unlock(uint32_t number, const Held& held);
   void Lead(uint32_t number, const std::string& name, const Held& held, int turns);
 
@@ -48,6 +50,7 @@ class LineClients {
   LeaseClients& leases_;
   std::map<std::string, Held> leaderships_;  // Holds the first leadership of each key.
   std::vector<uint64_t> observes_;           // Identifies each client's Observe call, or is 0 if it has none.
+  uint32_t waiting_ = 0;                     // Counts the clients that wait for a lock or an election.
 };
 
 }  // namespace lockstep::sim

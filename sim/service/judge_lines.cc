@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "sim/excuses.h"
 #include "sim/service/judge.h"
 
 namespace lockstep::sim {
@@ -89,7 +90,11 @@ void Judge::ObservedLeader(const std::string& name, const mvccpb::KeyValue& lead
       from = at;
       return;
     }
-    if (is_news && known.has_value()) break;
+    if (is_news && known.has_value()) {
+      // The disk engine may have to read a successor from its files, and then goes on with the present leader.
+      const bool is_successor = ledger_.EndOf(known->key, known->create, from) <= at;
+      if (!Take(world_, Excuse::kSkippedLeader, world_.scenario.disk_engine && is_successor)) break;
+    }
     size_t next = ledger_.ChangesFrom(at + 1);
     while (next < ledger_.changes().size() && !ledger_.changes()[next].key.starts_with(prefix)) ++next;
     if (next == ledger_.changes().size()) break;
