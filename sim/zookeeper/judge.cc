@@ -144,7 +144,8 @@ void Judge::OnReadOnlyGranted() {
     return Fail("SessionIdentity", "the server grants read-only mode, which the client or the options do not allow");
   }
   const Ledger::Session* const session = ledger_.FindSession(handshake_.session);
-  if (handshake_.session != 0 && (session == nullptr || session->password != handshake_.password)) {
+  const bool is_local = handshake_.session == 0 || handshake_.password == kReadOnlyPassword;
+  if (!is_local && (session == nullptr || session->password != handshake_.password)) {
     return Fail("SessionIdentity", "the server resumes a session in read-only mode without its password");
   }
   context_.Reach(Goal::kReadOnlyServed);

@@ -61,6 +61,7 @@ void Visitors::Visit(const Session& other) {
 }
 
 void Visitors::VisitAsGuest() {
+  constexpr znodes::SessionId kGuestSession = 0x6775657374;
   const std::optional<Target> target = context_.pick_target(nullptr);
   if (!target.has_value()) return;
   const auto established = [this, &ledger = *target->ledger](Connection& connection) {
@@ -73,9 +74,13 @@ void Visitors::VisitAsGuest() {
     if (!context_.options.required_schemes.empty()) return SendRefused(connection, generator_.Draw(ledger.tree()));
     SendAndHalfClose(connection, ledger);
   };
-  // The guest may have been to another member just before.
-  Connect(*target, {.last_zxid = context_.OneIn(2) ? target->ledger->zxid() : 0, .is_read_only = true}, established,
-          nullptr);
+  // The guest may have been to another member just before, and may have a read-only session from there.
+  Handshake request{.last_zxid = context_.OneIn(2) ? target->ledger->zxid() : 0, .is_read_only = true};
+  if (context_.OneIn(4)) {
+    request.session = kGuestSession;
+    request.password = kReadOnlyPassword;
+  }
+  Connect(*target, request, established, nullptr);
 }
 
 void Visitors::LogInWithDigestMd5(Connection& connection, const Ledger& ledger) {

@@ -21,6 +21,9 @@ struct Handshake {
   bool is_read_only = false;       // A request accepts read-only mode, and a response grants it.
 };
 
+// A server gives this password to each session that it opens in read-only mode.
+inline constexpr std::string_view kReadOnlyPassword("read-only\0\0\0\0\0\0\0", sizeof(znodes::Password));
+
 struct Response {
   int32_t xid = 0;
   znodes::Zxid zxid = 0;

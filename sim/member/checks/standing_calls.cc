@@ -58,6 +58,7 @@ void StandingCalls::Tick() {
       return status.has_value();
     });
     CheckDismissal(server, post->second);
+    CheckLatecomers(*host, post->second);
     if (streams.size() == 3) {
       CheckDelivery(server, post->second);
     } else if (duty.prompt_since <= world_.now) {
@@ -144,6 +145,21 @@ void StandingCalls::CheckDismissal(uint32_t server, const Post& post) {
     if (!post.streams.empty())
       FailPromise(world_, "StreamsEnd", server, post.streams.begin()->first + " should have ended, but goes on");
   }
+}
+
+void StandingCalls::CheckLatecomers(const Host& host, Post& post) {
+  const int64_t timeouts = TimeoutsOfSuffering(host.number(), Fault::kPartition);
+  if (timeouts == 0) return post.latecomers.clear();
+  std::erase_if(post.latecomers, [](const auto& each) { return each.second.status().has_value(); });
+  if (timeouts >= kTimeoutsUntilDismissal && !post.latecomers.empty() &&
+      post.latecomers.begin()->first + context_.pace_micros() < world_.now) {
+    FailPromise(world_, "StreamsEnd", host.number(),
+                "a Watch that began without a leader should have ended, but goes on");
+  }
+  etcdserverpb::WatchRequest watch;
+  watch.mutable_create_request()->set_key("idle");
+  post.latecomers.try_emplace(world_.now, computer_, host,
+                              runtime::RpcRequest{.method = kWatchMethod, .has_leader = true}, watch);
 }
 
 void StandingCalls::CheckHealth(const Host& host) {

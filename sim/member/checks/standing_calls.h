@@ -28,6 +28,8 @@ class StandingCalls {
     int64_t owed_revision = 0;              // This revision had been acknowledged at `owed_micros`.
     int64_t owed_micros = 0;
     int64_t notified_micros = 0;  // The idle watch has last reported its progress at this time.
+    // These watches began while the member was cut off. The key is the time of their beginning.
+    std::map<int64_t, Stream> latecomers;
   };
 
   void Tick();
@@ -36,6 +38,7 @@ class StandingCalls {
   // Returns for how many election timeouts `server` has suffered alone from a disturbance of `kind`, or 0.
   int64_t TimeoutsOfSuffering(uint32_t server, Fault kind) const;
   void CheckDismissal(uint32_t server, const Post& post);
+  void CheckLatecomers(const Host& host, Post& post);
   void CheckHealth(const Host& host);
 
   Context& context_;

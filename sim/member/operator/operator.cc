@@ -316,6 +316,7 @@ void Operator::Restore() {
     cluster.inherited_zxid = origin->zxid;
     InstallRestored(servers, std::vector<std::shared_ptr<const Backup>>(servers.size(), backup));
     if (imports) CheckImportedKeys(prefix, wal.keys);
+    if (backup->options.bump_revision != 0) CheckBumpedOver(origin->revision + backup->options.bump_revision - 1);
   });
 }
 
@@ -372,6 +373,20 @@ void Operator::InstallDifferently(const std::vector<uint32_t>& servers, const st
     host.Install(context_.clusters.back(), std::move(line), std::move(wrong));
     host.Expect(Host::Expectation::kRefusal);
   });
+}
+
+void Operator::CheckBumpedOver(int64_t revision) {
+  etcdserverpb::RangeRequest range;
+  range.set_key("any");
+  range.set_revision(revision);
+  const auto check = [this, revision](const std::vector<etcdserverpb::RangeResponse>&) {
+    world_.Fail("InheritedWrites", kNoNode,
+                absl::StrCat("Range at revision ", revision, " should fail as compacted after the bump, but succeeds"));
+  };
+  procedure_.RetryOnMember(
+      "a revision below the bump is refused", [this, range, check](const Host& host, Procedure::Done done) {
+        procedure_.Call<etcdserverpb::RangeResponse>(host, kRange, range, Error::kCompacted, std::move(done), check);
+      });
 }
 
 void Operator::CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected) {

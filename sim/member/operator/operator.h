@@ -89,6 +89,8 @@ class Operator {
   // Restores only servers.back(), and gives it data or flags that differ from those that the other servers will get.
   // That server must not become ready.
   void InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup);
+  // Requires that `revision`, which a bump has passed over, counts as compacted.
+  void CheckBumpedOver(int64_t revision);
   void CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected);
   // Waits until each current member of the cluster has become ready at least once, and has stored a committed
   // configuration whose voters are exactly the current members, and whose learners are the observers.
