@@ -79,6 +79,26 @@ absl::Status RemoveParts(Files& files, const std::string& directory, const std::
   return absl::OkStatus();
 }
 
+// A LazyImage opens its file at the first read, on the reader's thread.
+class LazyImage final : public SnapshotSource {
+ public:
+  LazyImage(Files& files, std::string path) : files_(files), path_(std::move(path)) {}
+
+  absl::StatusOr<std::string> Read(size_t bytes_wanted) override {
+    if (reader_ == nullptr) {
+      auto reader = ImageReader::Open(files_, path_);
+      if (!reader.ok()) return reader.status();
+      reader_ = *std::move(reader);
+    }
+    return reader_->Read(bytes_wanted);
+  }
+
+ private:
+  Files& files_;
+  const std::string path_;
+  std::unique_ptr<ImageReader> reader_;
+};
+
 // A state as the files of another state machine.
 class CheckpointSource final : public SnapshotSource {
  public:
@@ -524,7 +544,9 @@ void FileSnapshotStore::Retain(const std::vector<LogPosition>& in_use) {
 absl::StatusOr<std::unique_ptr<SnapshotSource>> FileSnapshotStore::OpenCurrent() {
   if (!current_.has_value()) return absl::NotFoundError(absl::StrCat(options_.directory, " holds no snapshot"));
   if (checkpoint_ != nullptr) return std::make_unique<CheckpointSource>(checkpoint_->checkpoint());
-  if (installed_ != nullptr) return std::move(installed_);
+  // A restore is repeated after a full disk, and must not wait for the disk then either.
+  if (installed_ != nullptr)
+    return std::exchange(installed_, std::make_unique<LazyImage>(files_, PathOf(current_->last_included)));
   auto reader = ImageReader::Open(files_, PathOf(current_->last_included));
   if (!reader.ok()) return reader.status();
   return *std::move(reader);

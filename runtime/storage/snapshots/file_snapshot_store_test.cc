@@ -391,6 +391,17 @@ TEST_F(SnapshotStoreTest, WhatIsInstalledIsCurrentEvenIfItIsOlder) {
 }
 
 // The rest of an installation may fail, and the same snapshot come again.
+TEST_F(SnapshotStoreTest, AnInstalledImageIsOpenedAgainWithoutTheDisk) {
+  const Snapshot snapshot = *node.Take(7, std::make_unique<TextSource>("state"));
+  node.SendTo(other, snapshot, 5000);
+  ASSERT_TRUE(other.Install(snapshot).ok());
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(other.Content().value_or(""), "state");
+  for (const std::string& path : other.disk.Paths()) other.disk.Remove(path);
+  const auto source = other.store->OpenCurrent();
+  ASSERT_TRUE(source.ok()) << source.status();
+  EXPECT_FALSE((*source)->Read(100).ok());
+}
+
 TEST_F(SnapshotStoreTest, WhatIsInstalledAgainStays) {
   const auto taken = node.Take(10, std::make_unique<TextSource>(Text(1000, 'a')));
   ASSERT_TRUE(taken.ok());
