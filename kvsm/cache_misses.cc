@@ -28,10 +28,11 @@ CacheMisses::Scope::~Scope() {
   work_.SetMisses(outer_);
 }
 
-bool CacheMisses::Attempt(const Work& work, absl::FunctionRef<void()> read) {
+bool CacheMisses::Attempt(Work& work, absl::FunctionRef<void()> read) {
   if (work.misses() != nullptr && !IsAttempting(work)) {
     if (HasMissed(work)) return false;
     CacheMisses& misses = *work.misses();
+    const uint64_t done = work.done();
     try {
       misses.is_attempting_ = true;
       const absl::Cleanup end = [&misses] { misses.is_attempting_ = false; };
@@ -41,12 +42,14 @@ bool CacheMisses::Attempt(const Work& work, absl::FunctionRef<void()> read) {
       if (miss.load != nullptr && !misses.IsFutile(miss.place)) Request(work, std::move(miss.load));
     }
     if (HasMissed(work)) return false;
+    // If the abandoned attempt used up the slice, every repetition would end before the same read.
+    work.RefundSince(done);
   }
   read();
   return true;
 }
 
-bool CacheMisses::Step(const Work& work, absl::FunctionRef<bool()> step) {
+bool CacheMisses::Step(Work& work, absl::FunctionRef<bool()> step) {
   bool has_more = true;
   Attempt(work, [&] { has_more = step(); });
   return has_more;

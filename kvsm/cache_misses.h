@@ -54,9 +54,9 @@ class CacheMisses {
   // Runs `read`, and returns false if it was abandoned, or if an earlier attempt still needs its load. `read` must be
   // able to go on after any read of the engine has thrown. It is repeated at once, and then waits for the disk, if
   // the cache does not keep what was loaded for it.
-  static bool Attempt(const Work& work, absl::FunctionRef<void()> read);
+  static bool Attempt(Work& work, absl::FunctionRef<void()> read);
   // Attempts `step`, which returns true if it has more to do. Returns true if it does, or if it was abandoned.
-  static bool Step(const Work& work, absl::FunctionRef<bool()> step);
+  static bool Step(Work& work, absl::FunctionRef<bool()> step);
   // Asks for `load` to run before the step is repeated. Requires: `work` has misses().
   static void Request(const Work& work, Load load);
 

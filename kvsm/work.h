@@ -25,6 +25,8 @@ class Work {
   void Spend(uint64_t units) { done_ += units; }
   static constexpr uint64_t UnitsOf(uint64_t bytes) { return bytes >> 10; }
   void SpendBytes(uint64_t bytes) { done_ += UnitsOf(bytes); }
+  // Takes back all that was spent since done() returned `earlier`.
+  void RefundSince(uint64_t earlier) { done_ = std::min(done_, earlier); }
   uint64_t done() const { return done_; }
   // Copies the count of work done and the settings from `other`, so that this object can take its place.
   void GoOnFrom(const Work& other) {

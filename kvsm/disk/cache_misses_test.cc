@@ -261,6 +261,20 @@ TEST_P(CacheMissesTest, QueriesEndAlthoughTheCacheKeepsTooLittle) {
   EXPECT_GT(bytes_read, 0u);
 }
 
+TEST(CacheMissesOfAFullCache, AnAbandonedAttemptLeavesItsSliceToTheRepetition) {
+  Work work;
+  work.SetSlice(1);
+  CacheMisses misses;
+  const CacheMisses::Scope scope(work, &misses);
+  const Slice slice(work);
+  EXPECT_FALSE(CacheMisses::Step(work, [&] {
+    if (slice.is_over()) return true;
+    work.Spend(1);
+    if (CacheMisses::IsAttempting(work)) throw CacheMisses::Miss();
+    return false;
+  }));
+}
+
 TEST(CacheMissesOfAFullCache, ALoadThatWasInVainIsRepeatedWithoutReadingAhead) {
   Work work;
   CacheMisses misses;
