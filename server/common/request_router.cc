@@ -272,10 +272,12 @@ void RequestRouter::WithdrawLost(int64_t now_micros) {
     if (!attempt.is_bound || attempt.term != state.current_term) continue;
     if (attempt.losses == losses || now_micros < attempt.withdrawal_micros) continue;
     attempt.losses = losses;
+    // The withdrawal may be lost at once, and is then repeated at the next tick.
+    attempt.withdrawal_micros = now_micros + 1;
     if (!std::exchange(attempt.is_withdrawn, true)) ++open_.at(attempt.request).withdrawals;
     peers_.SendWithdrawal(attempt.leader, number, attempt.term);
     if (++sent < options_.batch_max) continue;
-    scheduler_.RunAfter(0, [this] { WithdrawLost(RunningMicros()); });
+    scheduler_.RunAfter(0, [this, now_micros] { WithdrawLost(now_micros); });
     return;
   }
 }

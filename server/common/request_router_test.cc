@@ -46,6 +46,7 @@ class RoutingNode final : public Consensus, public SideChannel, public RequestRo
   State raft;
   Headway progress;
   uint64_t losses = 0;
+  bool is_cut_off = false;  // Each message counts as a loss.
   std::vector<std::string> sent;
   std::vector<std::string> commands;
   std::vector<AnswerDone> answers;
@@ -65,7 +66,10 @@ class RoutingNode final : public Consensus, public SideChannel, public RequestRo
   absl::StatusOr<RequestId> TransferLeadership(NodeId, AnswerDone) override { return absl::UnimplementedError(""); }
   const State& state() const override { return raft; }
   Headway headway() const override { return progress; }
-  void Send(NodeId, std::string bytes) override { sent.push_back(std::move(bytes)); }
+  void Send(NodeId, std::string bytes) override {
+    sent.push_back(std::move(bytes));
+    if (is_cut_off) ++losses;
+  }
   uint64_t CountLosses(NodeId) const override { return losses; }
   SharedBytes EncodeCommand(const LeaderRequest& request) override { return SharedBytes(std::string(request.body)); }
   LeaderReply AdmitReply(uint32_t, SharedBytes reply, RequestRouter::ReplyRoute, uint64_t) override {
@@ -287,13 +291,14 @@ TEST_F(RequestRouterTest, ALostRequestIsWithdrawnAndRepeated) {
   EXPECT_EQ(result_, "first");
 }
 
-TEST_F(RequestRouterTest, ManyLostRequestsAreWithdrawnWithinOneTick) {
+TEST_F(RequestRouterTest, ManyLostRequestsAreWithdrawnOnceInEachTick) {
   constexpr size_t kRequests = 2500;
   Elect(first_, 1);
   for (size_t i = 0; i < kRequests; ++i) Route(origin_);
   Pass();
   origin_.sent.clear();
   ++origin_.losses;
+  origin_.is_cut_off = true;
   clock_.Advance(kTimeoutMicros / 60);
   EXPECT_EQ(origin_.sent.size(), kRequests);
 }
