@@ -62,6 +62,7 @@ bool Collector::Collect(Revision horizon, Revision readable, size_t versions_max
 bool Collector::CollectOne(Revision readable, Work& work) {
   const auto forget = [this](const std::string& place) { database_.Check(batch_.Delete(database_.versions_, place)); };
   if (cursor_ == nullptr || ++cursor_steps_ > database_.thresholds().collector_cursor_steps) {
+    if (batch_.Count() > 0) WriteRow();
     flush_();
     cursor_ = std::make_unique<ChangeCursor>(database_, work, state_, /*snapshot=*/nullptr, next_);
     cursor_steps_ = 0;
