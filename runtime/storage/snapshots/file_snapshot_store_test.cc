@@ -390,7 +390,6 @@ TEST_F(SnapshotStoreTest, WhatIsInstalledIsCurrentEvenIfItIsOlder) {
   EXPECT_EQ(*other.Content(), "at 8");
 }
 
-// The rest of an installation may fail, and the same snapshot come again.
 TEST_F(SnapshotStoreTest, AnInstalledImageIsOpenedAgainWithoutTheDisk) {
   const Snapshot snapshot = *node.Take(7, std::make_unique<TextSource>("state"));
   node.SendTo(other, snapshot, 5000);
@@ -402,6 +401,7 @@ TEST_F(SnapshotStoreTest, AnInstalledImageIsOpenedAgainWithoutTheDisk) {
   EXPECT_FALSE((*source)->Read(100).ok());
 }
 
+// The rest of an installation may fail, and the same snapshot come again.
 TEST_F(SnapshotStoreTest, WhatIsInstalledAgainStays) {
   const auto taken = node.Take(10, std::make_unique<TextSource>(Text(1000, 'a')));
   ASSERT_TRUE(taken.ok());
