@@ -110,6 +110,8 @@ void RequestRouter::FailLater(uint64_t id, RequestError error) {
 // ---- Waiting for a leader, and timeouts.
 
 void RequestRouter::Wait(uint64_t id, Open& open) {
+  // What the leader knew may no longer hold after a wait, even in the same term, so it must decide again.
+  if (open.request.own_term != 0) return FailLater(id, RequestError::kLeaderChanged);
   attempts_.erase(open.attempt);
   open.waits = true;
   waiting_.push_back(id);

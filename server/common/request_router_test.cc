@@ -340,6 +340,15 @@ TEST_F(RequestRouterTest, AFormerLeaderForwardsTheCommandsOfClientsThatItHasLost
   EXPECT_EQ(result_, StatusOfError(RequestError::kLeaderChanged).text);
 }
 
+TEST_F(RequestRouterTest, ALeadersOwnDecisionIsNotProposedAgainLater) {
+  Elect(first_, 1);
+  Route(first_, {.body = "own decision", .own_term = 1});
+  first_.answers.at(0)({.status = absl::UnavailableError(""), .reason = effect::Reason::kTransferInProgress});
+  Pass();
+  EXPECT_EQ(first_.commands.size(), 1U);
+  EXPECT_EQ(result_, StatusOfError(RequestError::kLeaderChanged).text);
+}
+
 TEST_F(RequestRouterTest, AMethodIsRepeatedUnlessItsCommandIsInTheLog) {
   Elect(first_, 1);
   Route(origin_, {.method = "add"});

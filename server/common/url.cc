@@ -31,7 +31,7 @@ absl::StatusOr<Url> ParseUrl(const std::string& text) {
   const std::string_view port = colon == std::string_view::npos ? "" : rest.substr(colon + 1);
   const bool is_port = !port.empty() && port.size() <= 5 &&
                        std::all_of(port.begin(), port.end(), [](char c) { return c >= '0' && c <= '9'; });
-  if (!is_port || rest.find('/') != std::string_view::npos) {
+  if (!is_port || rest.contains('/')) {
     return absl::InvalidArgumentError(absl::StrCat("'", text, "' is no URL of a host and a port"));
   }
   url.address = rest;
