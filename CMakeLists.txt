@@ -1,7 +1,12 @@
 # This file builds Lockstep's libraries for projects that use FetchContent or add_subdirectory; see docs/install.md.
 # Bazel is the main build, and the only one that has the tests.
-cmake_minimum_required(VERSION 3.19)
+cmake_minimum_required(VERSION 4.4)
 project(Lockstep CXX)
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR
+    "Lockstep needs GCC 16, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}: set CMAKE_CXX_COMPILER")
+endif()
 
 set(LOCKSTEP_WITHOUT "" CACHE STRING "pkg-config modules that Lockstep must not use, for example rocksdb")
 

@@ -8,18 +8,20 @@
 # compiler flags, and needs the generated headers from a build of the tests.
 set -euo pipefail
 headers="$1" source="$2"
-flags=(-xc++ -std=c++20 -I. -Iinclude -Ibazel-bin)
+flags=(-xc++ -std=c++23 -include cstdint -Wno-cpp -I. -Iinclude -Ibazel-bin)
 for installed in bazel-bin/packaged/*/include; do flags+=(-idirafter "$installed"); done
 notes="$HOME/.cache/lockstep-bazel/tidy"
 
 state="$({
-  clang-tidy --version
+  clang-tidy-22 --version
   cat .clang-tidy "${BASH_SOURCE[0]}"
   # Hash the names and contents of all files that the source includes.
   g++ "${flags[@]}" -M "$source" | tr ' ' '\n' | grep '[a-z0-9]$' | sort -u | xargs sha256sum
 } | sha256sum | cut -d' ' -f1)"
 [[ -e $notes/$state ]] && exit 0
-clang-tidy --quiet --warnings-as-errors='*' "--header-filter=$headers" "$source" -- "${flags[@]}" \
+# Clang must read the standard library of the compiler that builds the project.
+clang-tidy-22 --quiet --warnings-as-errors='*' "--header-filter=$headers" "$source" -- "${flags[@]}" \
+  "--gcc-install-dir=$(dirname "$(g++ -print-libgcc-file-name)")" \
   2> >(grep -vE '^[0-9]+ warnings? (generated|treated)' >&2)
 mkdir -p "$notes"
 touch "$notes/$state"

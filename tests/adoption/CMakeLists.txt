@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(colours CXX)
 find_package(Lockstep 0.1 REQUIRED COMPONENTS kv kv_server check sim sim_kv)
 add_executable(colours colours.cc)

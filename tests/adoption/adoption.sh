@@ -28,6 +28,7 @@ check() {
 
 pkg_config() { PKG_CONFIG_PATH="$folder/installed/lib/pkgconfig" pkg-config "$@"; }
 
+# The public headers are compiled as C++20, because programs of earlier releases ask for that standard.
 headers_stand_alone() {
   printf '%s\0' "$folder"/installed/include/lockstep/*.h |
     xargs -0 -n 1 -P "$(nproc)" g++ -std=c++20 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include"

@@ -31,7 +31,7 @@ conda_prefix() {
 check_cmake() {
   install_debian cmake
   cat >CMakeLists.txt <<END
-cmake_minimum_required(VERSION 3.19)
+cmake_minimum_required(VERSION 4.4)
 project(counter CXX)
 include(FetchContent)
 FetchContent_Declare(lockstep GIT_REPOSITORY "file://$root" GIT_TAG $(git -C "$root" rev-parse HEAD))
@@ -98,7 +98,7 @@ check_module() {
   printf '%s\n' 'bazel_dep(name = "lockstep")' "local_path_override(module_name = \"lockstep\", path = \"$root\")" >MODULE.bazel
   sed -n 's/^    \(build --proto.*@lockstep.*\)/\1/p' "$root/docs/install.md" >.bazelrc
   cp "$root/examples/counter.cc" .
-  echo 'cc_binary(name = "counter", srcs = ["counter.cc"], copts = ["-std=c++20"], deps = ["@lockstep//:node"])' >BUILD.bazel
+  echo 'cc_binary(name = "counter", srcs = ["counter.cc"], copts = ["-std=c++23"], deps = ["@lockstep//:node"])' >BUILD.bazel
   # Bazel 7's sandbox hides /tmp, where the clone may be.
   "$bazel" --batch "--output_base=$PWD/../output" build "${options[@]}" --sandbox_add_mount_pair=/tmp //:counter
   { sleep 3 && echo 40 && echo 2; } | bazel-bin/counter 1 data 127.0.0.1:0 | grep -x 42

@@ -2,6 +2,10 @@
 #ifndef LOCKSTEP_TOOLS_CC_COMMON_H_
 #define LOCKSTEP_TOOLS_CC_COMMON_H_
 
+// Abseil 2022 uses uintptr_t without including its header.
+#include <cstdint>
+
+// These are the headers themselves.
 #include <absl/container/flat_hash_map.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
@@ -18,7 +22,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdint>
 #include <deque>
 #include <filesystem>
 #include <fstream>

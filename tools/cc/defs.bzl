@@ -4,17 +4,23 @@ Without it, parsing the standard library and Abseil takes half of a build. Each 
 because --define=precompiled=off disables the header.
 """
 
+# Abseil 2022 uses uintptr_t without including its header. The precompiled header includes that too.
+_WITHOUT_HEADER = ["-include", "cstdint"]
+
 def _with_headers(name, arguments):
     if not arguments.get("srcs"):
         return arguments
 
-    # When another Bazel workspace depends on Lockstep, that workspace's compiler options apply. Only -std is added.
+    # When another Bazel workspace depends on Lockstep, that workspace's compiler options apply. Only these are added.
     if native.repository_name() != "@":
-        return dict(arguments, copts = ["-std=c++20"] + arguments.get("copts", []))
+        return dict(arguments, copts = ["-std=c++23", "-Wno-cpp"] + _WITHOUT_HEADER + arguments.get("copts", []))
     header = ["-Winvalid-pch", "-include", "tools/cc/%s.precompiled.h" % name]
     return dict(
         arguments,
-        copts = arguments.get("copts", []) + select({"//tools/cc:is_plain": [], "//conditions:default": header}),
+        copts = arguments.get("copts", []) + select({
+            "//tools/cc:is_plain": _WITHOUT_HEADER,
+            "//conditions:default": header,
+        }),
         deps = arguments.get("deps", []) + select({
             "//tools/cc:is_plain": [],
             "//conditions:default": ["//tools/cc:" + name],

@@ -25,7 +25,7 @@ int ExcludeOtherSources(const std::set<std::string_view>& sources) {
         ++remaining;
         continue;
       }
-      filter += filter.find('-') == std::string::npos ? '-' : ':';
+      filter += !filter.contains('-') ? '-' : ':';
       filter.append(suite.name()).append(".").append(test.name());
     }
   }

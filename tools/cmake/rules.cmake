@@ -40,12 +40,15 @@ function(lockstep_resolve name)
 endfunction()
 
 function(lockstep_configure target)
-  target_compile_features(${target} PUBLIC cxx_std_20)
+  # The sources are C++23, but programs that use the public headers may be C++20.
+  target_compile_features(${target} PRIVATE cxx_std_23 INTERFACE cxx_std_20)
+  # Abseil 2022 uses uintptr_t without including its header, and includes <ciso646>, which has a #warning.
+  target_compile_options(${target} PRIVATE "SHELL:-include cstdint" -Wno-cpp)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}" "${lockstep_generated_dir}")
   # Lockstep is tested with its assertions, so it keeps them in every build type.
   target_compile_options(${target} PRIVATE -UNDEBUG)
   target_link_libraries(${target} PUBLIC ${links})
-  set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF)
+  set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF CXX_SCAN_FOR_MODULES OFF)
 endfunction()
 
 # Parses the arguments of a library or program, and sets `sources`, `links`, `missing` and `arg_DEFINES`.

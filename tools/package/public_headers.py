@@ -27,6 +27,15 @@ FORMER_PREFIXES = {
 }
 # The installed copies of these headers have always declared more than the first release's did in the source tree.
 ADDED_INCLUDES = {"runtime/driver/requests.h": '#include "runtime/driver/answer.h"\n'}
+# This text precedes a header's first include of Abseil, so that programs need no compiler option for its old release.
+ABSEIL_PRELUDE = """// Abseil 2022 uses uintptr_t without including its header, and includes <ciso646>, which has a #warning.
+#include <cstdint>
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wcpp"
+#include "absl/base/config.h"
+#pragma GCC diagnostic pop
+"""
+ABSEIL_INCLUDE = re.compile(r'^(?=#include ["<]absl/)', re.MULTILINE)
 
 
 def write(target: pathlib.Path, text: str) -> None:
@@ -57,7 +66,8 @@ def copy(root: pathlib.Path, header: str, folder: pathlib.Path) -> None:
             return f'#include "lockstep/{name}"'
 
         target = folder / "lockstep" / path.removeprefix("include/lockstep/")
-        write(target, INCLUDE.sub(ours, (root / path).read_text() + ADDED_INCLUDES.get(path, "")))
+        text = INCLUDE.sub(ours, (root / path).read_text() + ADDED_INCLUDES.get(path, ""))
+        write(target, ABSEIL_INCLUDE.sub(ABSEIL_PRELUDE, text, count=1))
         for current, former in FORMER_PREFIXES.items():
             if path.startswith(current):
                 forwarding = f'// This header has moved.\n#include "lockstep/{path}"\n'
