@@ -41,7 +41,7 @@ absl::StatusOr<std::shared_ptr<sim::adapter::Adapter>> AdapterArguments::Open() 
     if (property.severity != sim::adapter::PortableProperty::Severity::kFatal) waivable.emplace_back(property.name);
   }
   for (const std::string& name : options.waived) {
-    if (std::ranges::find(waivable, name) != waivable.end()) continue;
+    if (std::ranges::contains(waivable, name)) continue;
     return absl::InvalidArgumentError(
         absl::StrCat("--waive: '", name, "' cannot be waived; these can: ", absl::StrJoin(waivable, ", ")));
   }

@@ -155,7 +155,7 @@ class FaultStory::Teller {
       const Event& event = events_[at];
       if (!IsDeed(at) || IsInnerPoll(at) || (subject.is_plain && !event.is_call && !event.is_shared)) continue;
       const std::string_view words = subject.is_plain ? RequestOf(event) : event.words;
-      if (words.find(subject.words) != std::string_view::npos) found.push_back(at);
+      if (words.contains(subject.words)) found.push_back(at);
     }
     return found;
   }
@@ -165,7 +165,7 @@ class FaultStory::Teller {
     std::set<std::string> processes, culprits;
     for (const auto& [server, lanes] : story_.lanes_) {
       for (const std::string& lane : lanes) {
-        if (evidence.find(SpacedWords(lane)) == std::string::npos) continue;
+        if (!evidence.contains(SpacedWords(lane))) continue;
         cast_.insert(lane);
         processes.insert(SpacedWords(lane));
         if (IsBlamed(lane, kHangs) || IsBlamed(lane, kKeepsFailing)) culprits.insert(SpacedWords(lane));

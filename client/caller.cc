@@ -106,7 +106,7 @@ void Caller::OnStatus(MemberConnection& connection) {
     // Stop reconnecting to members that have left the cluster.
     std::erase_if(connections_, [this, &members](const auto& entry) {
       return !entry.second->is_up() && !initial_addresses_.contains(entry.first) &&
-             std::find(members.begin(), members.end(), entry.first) == members.end();
+             !std::ranges::contains(members, entry.first);
     });
   }
   Pump();

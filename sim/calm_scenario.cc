@@ -34,7 +34,7 @@ bool HasSilence(const Scenario& scenario) {
   constexpr Fault kSilences[] = {Fault::kPause, Fault::kSuspend, Fault::kIsolateLeader, Fault::kPartition,
                                  Fault::kDelay};
   return std::ranges::any_of(kSilences, [&scenario](Fault kind) {
-    return std::ranges::count(scenario.disturbances, static_cast<uint32_t>(kind) + 1) != 0;
+    return std::ranges::contains(scenario.disturbances, static_cast<uint32_t>(kind) + 1);
   });
 }
 

@@ -28,7 +28,7 @@ std::vector<std::string> ResultFilesAt(const std::string& path, Problems& proble
   for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
     if (entry->path().extension() == kResultExtension) files.push_back(entry->path());
   }
-  if (std::erase_if(files, [](const std::string& file) { return file.find('\n') != std::string::npos; }) != 0) {
+  if (std::erase_if(files, [](const std::string& file) { return file.contains('\n'); }) != 0) {
     problems.push_back(path + " has a file with a newline in its name; rename that file");
   } else if (error) {
     problems.push_back(absl::StrCat("cannot list ", path, ": ", error.message()));

@@ -59,7 +59,7 @@ void DropImpossibleRows(const CampaignPlan& plan, std::vector<CoverageSection>& 
 Tally CountsOf(const sim::CampaignResult& result, const CampaignPlan& plan) {
   sim::CampaignOptions options = OptionsOf(plan);
   std::erase_if(options.faults,
-                [&plan](sim::Fault fault) { return std::ranges::count(plan.impossible_faults, ToString(fault)) != 0; });
+                [&plan](sim::Fault fault) { return std::ranges::contains(plan.impossible_faults, ToString(fault)); });
   const sim::Counters& times = result.times;
   Tally tally{
       .seeds = result.seeds,

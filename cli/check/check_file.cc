@@ -80,7 +80,7 @@ class FileCheck {
     FileVerdict error{.file = out_.file, .verdict = "error", .reason = std::string(status.message())};
     const std::string name = OneLine(error.file);
     absl::StrReplaceAll({{error.file, name}}, &error.reason);
-    if (error.reason.find(name) == std::string::npos && name != "-" && !is_joined)
+    if (!error.reason.contains(name) && name != "-" && !is_joined)
       error.reason = absl::StrCat(name, ": ", error.reason);
     return error;
   }
@@ -231,7 +231,7 @@ class FileCheck {
                     return JudgeOtherReading(source, file, doubt, level);
                   }};
     const std::string_view name = Name(level);
-    if (file.splits_clients && (level == Consistency::kCausal || name.find("session") != std::string_view::npos)) {
+    if (file.splits_clients && (level == Consistency::kCausal || name.contains("session"))) {
       doubts.caveats.push_back(
           {"a client has operations that overlap, so they form no session; give each thread its "
            "own client",

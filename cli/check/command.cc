@@ -145,8 +145,7 @@ std::vector<std::string> WithWholeReports(const std::vector<std::string>& files)
     const std::optional<std::string> report = EtcdReportOf(name);
     const std::vector<std::string> runs = report ? std::vector<std::string>() : JepsenHistoriesIn(name);
     inputs.insert(inputs.end(), runs.begin(), runs.end());
-    if (runs.empty() && (!report || std::ranges::find(inputs, *report) == inputs.end()))
-      inputs.push_back(report.value_or(name));
+    if (runs.empty() && (!report || !std::ranges::contains(inputs, *report))) inputs.push_back(report.value_or(name));
   }
   return inputs;
 }

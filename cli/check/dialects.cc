@@ -133,7 +133,7 @@ class Writer {
     if (layout_ == kCsv) WriteCsv(rows);
     for (const auto& [client, row] : rows) out_.text += layout_ == kCsv ? "" : AsObject(row, layout_ == kEdn) + "\n";
     std::erase_if(out_.names, [&](const std::string& name) {
-      return out_.text.find(name.substr(name.find_last_of("=.") + 1)) == std::string::npos;
+      return !out_.text.contains(name.substr(name.find_last_of("=.") + 1));
     });
     const std::string& result = paths_["output"];
     for (const char* function : {"cas.", "delete."}) {

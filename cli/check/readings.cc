@@ -42,7 +42,7 @@ Objection FromCaveats(Verdict verdict, const Doubts& doubts) {
                            std::ranges::find_first_of(caveat.lines, doubts.needed_lines) != caveat.lines.end();
     if (!CanOverturn(caveat.overturns, verdict) || !is_needed) continue;
     std::string words = caveat.words;
-    if (!caveat.option.empty() && std::ranges::count(objection.options, caveat.option) == 0) {
+    if (!caveat.option.empty() && !std::ranges::contains(objection.options, caveat.option)) {
       const std::vector<std::string> options = OptionsFor(caveat.option, verdict, doubts);
       objection.options.insert(objection.options.end(), options.begin(), options.end());
       if (words.ends_with(caveat.option))

@@ -145,7 +145,7 @@ sim::RunResult ResultOfLostRun(const sim::Scenario& scenario, const WorkerEnd& e
   std::string evidence = absl::StrCat(last.is_running ? call : "the run", " ", what);
   const sim::StackInfo& stack = sim::InfoOf(scenario);
   if (last.is_running && hangs) evidence += stack.hang_advice;
-  if (last.is_running && !hangs && what.find("SIGABRT") != std::string::npos) evidence += stack.abort_advice;
+  if (last.is_running && !hangs && what.contains("SIGABRT")) evidence += stack.abort_advice;
   if (!last.is_running && !call.empty()) {
     absl::StrAppend(&evidence, " outside your code, which may have corrupted memory. The last call was ", call);
   }

@@ -236,7 +236,7 @@ void AdminCaller::Decide(const Survey& survey, bool may_step) {
     if (!decision.activity.empty()) Report(absl::StrCat("group ", running_.group, ": ", decision.activity));
     return Finish(*decision.result);
   }
-  if (std::ranges::count(running_.activities, decision.activity) == 0) {
+  if (!std::ranges::contains(running_.activities, decision.activity)) {
     if (running_.activities.size() == kRememberedActivitiesMax) running_.activities.pop_front();
     running_.activities.push_back(decision.activity);
     running_.progress_micros = now_micros();

@@ -28,10 +28,10 @@ bool HaveSeparateHistories(const ReplicaReport& one, const ReplicaReport& other)
 
 }  // namespace
 
-bool IsVoter(const ReplicaReport& view, NodeId replica) { return std::ranges::count(view.voters, replica) != 0; }
+bool IsVoter(const ReplicaReport& view, NodeId replica) { return std::ranges::contains(view.voters, replica); }
 
 bool IsMember(const ReplicaReport& view, NodeId replica) {
-  return IsVoter(view, replica) || std::ranges::count(view.learners, replica) != 0;
+  return IsVoter(view, replica) || std::ranges::contains(view.learners, replica);
 }
 
 bool CannotStart(const ReplicaReport& replica) {

@@ -18,7 +18,7 @@ bool IsLogin(const Id& identity) {
 }
 
 bool MayName(const Id& id, Identities identities) {
-  return IsValidId(id) && (id.scheme != "sasl" || std::ranges::count(identities, kSaslAllowed) > 0);
+  return IsValidId(id) && (id.scheme != "sasl" || std::ranges::contains(identities, kSaslAllowed));
 }
 
 }  // namespace

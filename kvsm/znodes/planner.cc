@@ -13,9 +13,7 @@ constexpr size_t kShortAclMax = 4;
 
 // Returns true if the path has a slash and no NUL, which is enough for a create or delete to look up the parent. The
 // path is fully validated later.
-bool HasParentPath(std::string_view path) {
-  return path.find('/') != std::string_view::npos && path.find('\0') == std::string_view::npos;
-}
+bool HasParentPath(std::string_view path) { return path.contains('/') && !path.contains('\0'); }
 
 bool IsVersionMatch(int32_t expected, int32_t actual) { return expected == kAnyVersion || expected == actual; }
 
@@ -132,7 +130,7 @@ Error Planner::PlanSetAcl(const Operation& operation, Step& step) {
   const size_t bytes = step.acl.encoded().size();
   if (!options_.no_space || bytes <= step.node->acl.encoded().size()) return Error::kOk;
   // The releases that do not know the marker refuse all growth.
-  const bool is_marked = std::ranges::count(identities_, kSaslAllowed) > 0;
+  const bool is_marked = std::ranges::contains(identities_, kSaslAllowed);
   return is_marked && bytes <= kFullStoreAclBytesMax ? Error::kOk : Error::kNoSpace;
 }
 

@@ -61,7 +61,7 @@ Error ReadNode(const Tree& tree, kvsm::Work& work, const Operation& read, Identi
                std::string& out) {
   const Node* const node = FindForRead(tree, read.path);
   if (node == nullptr) {
-    const bool has_nul = read.path.find('\0') != std::string_view::npos;
+    const bool has_nul = read.path.contains('\0');
     return read.op == OpCode::kExists && has_nul ? Error::kBadArguments : Error::kNoNode;
   }
   const int32_t granted = GrantedPermissions(node->acl.list(), identities);

@@ -111,7 +111,7 @@ class MetricsPort::Exchange final : public ConnectionHandler {
     if (has_responded_) return;
     size_ += count;
     const std::string_view request(request_.data(), size_);
-    const bool is_complete = request.find("\r\n\r\n") != std::string_view::npos;
+    const bool is_complete = request.contains("\r\n\r\n");
     if (!is_complete && size_ < request_.size()) return;
     has_responded_ = true;
     size_ = 0;

@@ -40,7 +40,7 @@ std::string MakeResponse(uint64_t id, const std::vector<DataReference>& entries,
 void ChunkExchange::Request(std::vector<DataReference> entries, Index snapshot, Done done) {
   Pending pending{.lacking = std::move(entries), .snapshot = snapshot, .done = std::move(done)};
   pending.peers = callbacks_.peers();
-  std::erase_if(silent_, [&](NodeId peer) { return std::ranges::count(pending.peers, peer) == 0; });
+  std::erase_if(silent_, [&](NodeId peer) { return !std::ranges::contains(pending.peers, peer); });
   std::stable_partition(pending.peers.begin(), pending.peers.end(),
                         [this](NodeId peer) { return !silent_.contains(peer); });
   pending_.emplace(next_id_, std::move(pending));

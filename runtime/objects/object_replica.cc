@@ -229,7 +229,7 @@ class AssembledReplica final : public ObjectReplica {
     std::vector<NodeId> peers;
     if (group_ == nullptr) return peers;
     const auto add = [&](NodeId peer) {
-      if (peer != kNoNode && peer != context_.id && std::ranges::count(peers, peer) == 0) peers.push_back(peer);
+      if (peer != kNoNode && peer != context_.id && !std::ranges::contains(peers, peer)) peers.push_back(peer);
     };
     const State& state = group_->state();
     if (state.incoming.has_value()) add(state.incoming->source);

@@ -84,7 +84,7 @@ std::string EscapeAttributeText(std::string_view text) {
       escaped += "\\00";
       continue;
     }
-    if (i < first || i > last || kSpecial.find(text[i]) != std::string_view::npos) escaped += '\\';
+    if (i < first || i > last || kSpecial.contains(text[i])) escaped += '\\';
     escaped += text[i];
   }
   return escaped;

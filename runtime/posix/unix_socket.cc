@@ -18,7 +18,7 @@ std::string PathOf(const std::string& address) { return address.substr(kUnixPref
 absl::StatusOr<SocketAddress> ParseUnixAddress(const std::string& address) {
   const std::string path = PathOf(address);
   sockaddr_un name{};
-  if (path.empty() || path.size() >= sizeof name.sun_path || path.find('\0') != std::string::npos) {
+  if (path.empty() || path.size() >= sizeof name.sun_path || path.contains('\0')) {
     return absl::InvalidArgumentError(
         absl::StrCat(address, ": a socket's path must have 1 to ", sizeof name.sun_path - 1, " bytes"));
   }
@@ -33,7 +33,7 @@ absl::StatusOr<SocketAddress> ParseUnixAddress(const std::string& address) {
 std::string CertificateAddress(const std::string& address) {
   if (!IsUnixAddress(address)) return address;
   const std::string path = PathOf(address);
-  return path.find('/') == std::string::npos && SplitAddress(path).ok() ? path : "localhost:0";
+  return !path.contains('/') && SplitAddress(path).ok() ? path : "localhost:0";
 }
 
 void RemoveStaleSocket(SystemCalls& calls, const std::string& address) {

@@ -46,9 +46,9 @@ bool IsDatabaseFile(std::string_view name) {
   constexpr std::string_view kPrefixes[] = {"LOG.old.", "MANIFEST-", "OPTIONS-", kUnfinished};
   constexpr std::string_view kExtensions[] = {".blob", ".dbtmp", ".log", ".sst", ".sst.trash"};
   const size_t digits = std::min(name.find_first_not_of("0123456789"), name.size());
-  return std::ranges::count(kNames, name) != 0 ||
+  return std::ranges::contains(kNames, name) ||
          std::ranges::any_of(kPrefixes, [name](std::string_view prefix) { return name.starts_with(prefix); }) ||
-         (digits != 0 && std::ranges::count(kExtensions, name.substr(digits)) != 0);
+         (digits != 0 && std::ranges::contains(kExtensions, name.substr(digits)));
 }
 
 bool IsCopy(std::string_view name) { return name.starts_with(kCopy); }
@@ -72,7 +72,7 @@ rocksdb::Status StatusOf(const absl::Status& status) {
 rocksdb::Status DiscardStateDirectory(rocksdb::Env& env, const std::string& folder) {
   std::vector<std::string> names;
   rocksdb::Status status = List(env, folder, names);
-  if (status.ok() && std::ranges::count(names, kCurrent + 1) != 0) status = env.DeleteFile(folder + kCurrent);
+  if (status.ok() && std::ranges::contains(names, kCurrent + 1)) status = env.DeleteFile(folder + kCurrent);
   if (status.ok() && !names.empty()) status = SyncDirectory(env, folder);
   return status.ok() ? RemoveDirectory(env, folder) : status;
 }
@@ -151,13 +151,13 @@ rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDa
     const std::string folder = StateDirectory(root, number);
     names.clear();
     if (rocksdb::Status status = List(env, folder, names); !status.ok()) return status;
-    found = {.exists = std::ranges::count(names, kCurrent + 1) != 0, .number = number};
+    found = {.exists = std::ranges::contains(names, kCurrent + 1), .number = number};
     if (found.exists) return rocksdb::Status::OK();
     // CURRENT is missing. That is corruption only if the database was once complete. A database received from another
     // node (number > 0) was complete if it has a LOCK file, which RocksDB creates when it first opens the database.
     // The node's original database (number 0) was complete if it has files that RocksDB writes after CURRENT. It was
     // also complete if a partly received database exists, because the old one is kept until the new one is complete.
-    const bool is_damaged = number != 0 ? std::ranges::count(names, "LOCK") != 0
+    const bool is_damaged = number != 0 ? std::ranges::contains(names, "LOCK")
                                         : numbers.size() > 1 || std::ranges::any_of(names, IsOfCreatedDatabase);
     if (is_damaged) {
       return rocksdb::Status::Corruption(StateDirectory(root, number != 0 ? number : *numbers.begin()) + kCurrent +

@@ -42,7 +42,7 @@ absl::Status ReadTarget(const std::string& target, HttpRequest& request) {
     const size_t authority = target.find("//") + 2;
     begin = std::min(target.find_first_of("/?", authority), target.size());
     request.host = target.substr(authority, begin - authority);
-    if (request.host.empty() || request.host.find('@') != std::string::npos) {
+    if (request.host.empty() || request.host.contains('@')) {
       return absl::InvalidArgumentError("the request's URL must name a host and no user");
     }
   } else if (!target.starts_with('/') && (target != "*" || request.method != "OPTIONS")) {
@@ -61,9 +61,7 @@ absl::Status ReadHandshake(const Http1Message& head, const HttpOptions& options,
     return absl::InvalidArgumentError("a WebSocket needs a Sec-WebSocket-Key and Sec-WebSocket-Version: 13");
   }
   // Browsers do not apply CORS to WebSockets, so the server has to check the origin.
-  const auto lists = [&options](const std::string& origin) {
-    return std::find(options.origins.begin(), options.origins.end(), origin) != options.origins.end();
-  };
+  const auto lists = [&options](const std::string& origin) { return std::ranges::contains(options.origins, origin); };
   const bool is_trusted = request.origin.empty() || lists(request.origin);
   if (!is_trusted && !lists("*")) {
     return absl::PermissionDeniedError("this origin may not open a WebSocket: add it to --cors");

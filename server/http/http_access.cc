@@ -5,9 +5,7 @@
 namespace lockstep::runtime {
 namespace {
 
-bool Has(const std::vector<std::string>& list, const std::string& text) {
-  return std::find(list.begin(), list.end(), text) != list.end();
-}
+bool Has(const std::vector<std::string>& list, const std::string& text) { return std::ranges::contains(list, text); }
 
 // Returns `host` without its port, and without the brackets of an IPv6 address.
 std::string NameOf(const std::string& host) {

@@ -252,7 +252,7 @@ absl::Status ReadTlsVersion(const FlagValues& flags, Settings& settings) {
 // Reads an allowlist. An empty result allows everything, so a list that contains * is cleared.
 std::vector<std::string> ReadAllowed(const FlagValues& flags, const std::string& flag) {
   std::vector<std::string> allowed = flags.List(flag);
-  if (std::find(allowed.begin(), allowed.end(), "*") != allowed.end()) allowed.clear();
+  if (std::ranges::contains(allowed, "*")) allowed.clear();
   return allowed;
 }
 

@@ -26,7 +26,7 @@ const Flag* FlagInArgument(std::string_view argument) {
 // Returns true if ReadFlags takes `next` as the value of the flag in `argument`.
 bool IsValueOf(const std::string& argument, const std::string& next) {
   const Flag* flag = FlagInArgument(argument);
-  if (flag == nullptr || flag->kind == FlagKind::kSwitch || argument.find('=') != std::string::npos) return false;
+  if (flag == nullptr || flag->kind == FlagKind::kSwitch || argument.contains('=')) return false;
   const bool may_stand_alone = flag->kind == FlagKind::kIgnored || flag->kind == FlagKind::kRefused;
   return !may_stand_alone || !next.starts_with('-');
 }
@@ -68,7 +68,7 @@ std::vector<std::string> SelectFlags(const std::vector<std::string>& flags,
   std::vector<std::string> selected;
   for (size_t i = 0; i < flags.size(); ++i) {
     const Flag* const flag = FlagInArgument(flags[i]);
-    const bool is_wanted = flag != nullptr && std::ranges::count(names, flag->name) != 0;
+    const bool is_wanted = flag != nullptr && std::ranges::contains(names, flag->name);
     if (is_wanted) selected.push_back(flags[i]);
     if (i + 1 == flags.size() || !IsValueOf(flags[i], flags[i + 1])) continue;
     ++i;
@@ -133,7 +133,7 @@ std::optional<std::string> FindRestoreTarget(const std::vector<std::string>& arg
                                              const Environment& environment) {
   const Arguments split = Split(arguments);
   // The value of an unknown flag may stand before the verb.
-  if (std::ranges::count(split.words, "restore") == 0) return std::nullopt;
+  if (!std::ranges::contains(split.words, "restore")) return std::nullopt;
   if (!SelectFlags(split.flags, {"help", "version"}).empty()) return std::nullopt;
   const auto own =
       ReadFlags(SelectFlags(split.restore_flags, {"dry-run"}), [](const std::string&) { return std::nullopt; });

@@ -192,7 +192,7 @@ absl::Status ReadSasl(const FlagValues& flags, zookeeper::Options& options) {
   if (!server.ok()) return refuse(server.status());
   options.sasl_passwords = server->passwords;
   for (const auto& [user, password] : server->passwords) {
-    if (user.find('@') == std::string::npos) continue;
+    if (!user.contains('@')) continue;
     options.sasl_identities[user] = (*mapper)(user, DefaultKerberosRealm()).value_or(user);
   }
   if (!server->has_kerberos) return absl::OkStatus();
@@ -210,9 +210,9 @@ absl::Status ReadRequiredSchemes(const FlagValues& flags, Settings& settings) {
   const std::string flag = "zookeeper-enforce-auth-schemes";
   zookeeper::Options& options = settings.zookeeper.options;
   options.required_schemes = flags.List(flag);
-  if (std::ranges::count(options.required_schemes, "sasl") > 0 && !options.has_sasl())
+  if (std::ranges::contains(options.required_schemes, "sasl") && !options.has_sasl())
     return BadZooKeeperFlag(flag, "sasl needs --zookeeper-jaas-file");
-  if (std::ranges::count(options.required_schemes, "x509") > 0 && !VerifiesZooKeeperCertificates(settings)) {
+  if (std::ranges::contains(options.required_schemes, "x509") && !VerifiesZooKeeperCertificates(settings)) {
     return BadZooKeeperFlag(
         flag, "x509 needs --zookeeper-secure-client-port and --trusted-ca-file, without --zookeeper-client-auth=none");
   }
@@ -245,7 +245,7 @@ absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings) {
   status.Update(ReadSasl(flags, options));
   status.Update(ReadRequiredSchemes(flags, settings));
   if (!status.ok()) return status;
-  if (options.sasl_passwords.contains("super") && std::ranges::count(options.sasl_super_users, "super") == 0) {
+  if (options.sasl_passwords.contains("super") && !std::ranges::contains(options.sasl_super_users, "super")) {
     settings.remarks.emplace_back(
         "unlike in ZooKeeper, the JAAS user 'super' has no special rights; add it to --zookeeper-sasl-super-users if "
         "it needs them");

@@ -156,7 +156,7 @@ RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
     if (directory->refusal.ok() && !plan.goes_on_from_copies)
       directory->refusal = CheckNotOlder(*directory, directories);
     // Members of two histories stop each other, so they form no majority.
-    if (directory->refusal.ok() && std::ranges::count(plan.diverged, directory) != 0)
+    if (directory->refusal.ok() && std::ranges::contains(plan.diverged, directory))
       directory->refusal = absl::DataLossError("it has committed other entries than " + plan.newest->directory);
     const NodeId id = directory->record->self;
     if (seen.contains(id)) continue;

@@ -230,7 +230,7 @@ constexpr AdminCommand kAdminCommands[] = {
 
 std::optional<std::string> RunAdminCommand(std::string_view name, const Overview& overview) {
   const auto* const command = std::ranges::find_if(kAdminCommands, [name](const AdminCommand& any) {
-    return !name.empty() && std::ranges::count(any.names, name) > 0;
+    return !name.empty() && std::ranges::contains(any.names, name);
   });
   const ConnectionOwner& server = overview.context.owner;
   Json answer = {{"command", name}, {"error", nullptr}};

@@ -417,7 +417,7 @@ void ClientConnection::StepSasl(int32_t xid, const znodes::Request& request) {
   const auto token = credentials_.StepSasl(request.data.value_or(""), context_.entropy);
   if (token.ok()) return AppendSaslResponse(xid, Error::kOk, *token, channel_.output());
   const Options& options = context_.options;
-  const bool is_required = std::ranges::count(options.required_schemes, "sasl") > 0;
+  const bool is_required = std::ranges::contains(options.required_schemes, "sasl");
   if (!options.has_sasl() || (options.allows_failed_sasl && !is_required)) {
     // The client goes on without a sasl identity. The operator learns why when the connection ends.
     drain_reason_.Update(absl::UnauthenticatedError(absl::StrCat("it had no SASL login: ", token.status().message())));

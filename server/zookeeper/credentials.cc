@@ -100,13 +100,13 @@ absl::StatusOr<std::optional<std::string>> Credentials::StepSasl(std::string_vie
   if (!step.ok()) return step.status();
   const auto mapped = options_.sasl_identities.find(*step->user);
   if (!is_kerberos_ && mapped != options_.sasl_identities.end()) step->user = mapped->second;
-  const bool is_super = std::ranges::count(options_.sasl_super_users, *step->user) > 0;
+  const bool is_super = std::ranges::contains(options_.sasl_super_users, *step->user);
   if (absl::Status status = AddLogin({"sasl", *step->user}, is_super); !status.ok()) return status;
   return step->token;
 }
 
 absl::Status Credentials::AddLogin(const znodes::Id& id, bool is_super) {
-  if (std::ranges::find(identities_, id) != identities_.end()) return absl::OkStatus();
+  if (std::ranges::contains(identities_, id)) return absl::OkStatus();
   if (encoded_.size() + id.id.size() > kBytesMax) {
     return absl::UnauthenticatedError(absl::StrCat("the connection's logins exceed ", kBytesMax, " bytes"));
   }
@@ -125,7 +125,7 @@ std::string Credentials::EncodeWith(const znodes::Id& marker) const {
 }
 
 void Credentials::Add(const znodes::Id& id) {
-  is_admitted_ = is_admitted_ || std::ranges::count(options_.required_schemes, id.scheme) > 0;
+  is_admitted_ = is_admitted_ || std::ranges::contains(options_.required_schemes, id.scheme);
   identities_.push_back(id);
   std::string encoded;
   znodes::JuteWriter(encoded).Ids(identities_);

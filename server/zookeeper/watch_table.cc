@@ -83,7 +83,7 @@ void WatchTable::Remove(ConnectionId connection, std::string_view path, WatchMod
   // The entries of `paths_` are erased last, because `path` may point into their key.
   watched->second.erase(watch);
   if (!watched->second.empty()) return;
-  if (std::ranges::count(ancestors_, &*watched) > 0) ancestors_.clear();
+  if (std::ranges::contains(ancestors_, &*watched)) ancestors_.clear();
   paths_charge_.Set(paths_charge_.bytes() - PathBytes(path));
   paths_.erase(watched);
 }

@@ -17,7 +17,7 @@ std::vector<Fault> ImpossibleFaults(bool has_store, bool has_operator) {
 }
 
 void ReplaceDisturbances(const std::vector<Fault>& impossible, Scenario& scenario) {
-  const auto is_impossible = [&impossible](Fault fault) { return std::ranges::count(impossible, fault) != 0; };
+  const auto is_impossible = [&impossible](Fault fault) { return std::ranges::contains(impossible, fault); };
   std::vector<Fault> kinds = FaultsOf(scenario.stack());
   // The drift of a clock lasts for a whole run.
   std::erase_if(kinds, [&](Fault fault) { return is_impossible(fault) || fault == Fault::kClockDrift; });

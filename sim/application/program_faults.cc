@@ -216,7 +216,7 @@ void ProgramFaults::FillDisk(std::string_view process, Duration duration) {
 
 void ProgramFaults::Cut(std::string_view from, std::string_view to, Duration duration) {
   for (const std::string_view name : {from, to}) {
-    if (std::ranges::count(resources_, name) == 0 && Find(name) == nullptr) return;
+    if (!std::ranges::contains(resources_, name) && Find(name) == nullptr) return;
   }
   world_.Inject(Fault::kOneWay, FaultPhase::kOnce, kNoNode);
   Hold(from, to, EndOf(duration));

@@ -37,7 +37,7 @@ std::string WrongClientAddresses(StackNode& node, const Nodes& members) {
   const std::vector<std::string> told = node.group().member_client_addresses();
   for (const StackNode* other : members) {
     const std::string address = other->announced_client_address();
-    if (address.empty() || std::find(told.begin(), told.end(), address) != told.end()) continue;
+    if (address.empty() || std::ranges::contains(told, address)) continue;
     return absl::StrCat("node ", ToString(node.id()), " does not tell its clients that node ", ToString(other->id()),
                         " is at ", address);
   }

@@ -137,7 +137,7 @@ class Precedence {
     if (is_new) {
       servers_.push_back({stream.stint()});
       report_.servers.push_back(id);
-      if (std::ranges::count(report_.members, id) == 0) report_.members.push_back(id);
+      if (!std::ranges::contains(report_.members, id)) report_.members.push_back(id);
       if (stream.stint() != Member::kNoStint && !bounds_.IsSteady(stream.stint())) unsteady_.insert(id);
     }
     current_ = server->second;

@@ -134,7 +134,7 @@ void FindThrottling(std::vector<Trouble>& observed, int64_t unit_micros) {
 const char* ToString(TroubleKind kind) { return WordsOf(kind).name; }
 const char* LabelOf(TroubleKind kind) { return WordsOf(kind).label; }
 
-bool Trouble::Involves(NodeId id) const { return id == member || std::ranges::count(peers, id) != 0; }
+bool Trouble::Involves(NodeId id) const { return id == member || std::ranges::contains(peers, id); }
 
 std::string TroubleText(const Trouble& trouble, const MemberNames& names) {
   std::string peers = trouble.peers.size() == 1 ? "member" : "members";

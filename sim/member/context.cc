@@ -68,7 +68,7 @@ void Context::ReachTypedCall(std::string_view name) {
 
 bool Context::IsInjectedIoError(std::string_view message) const {
   const auto& faults = world.counters.faults;
-  const auto mentions = [message](const char* text) { return message.find(text) != std::string::npos; };
+  const auto mentions = [message](const char* text) { return message.contains(text); };
   return (faults[Fault::kDamagedRead] != 0 && mentions("Corruption")) ||
          (faults[Fault::kSyncFailure] != 0 && mentions(kSyncErrorText)) ||
          (faults[Fault::kWriteFailure] + faults[Fault::kSnapshotFailure] != 0 && mentions(kWriteErrorText));

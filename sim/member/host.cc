@@ -351,8 +351,7 @@ void Host::Observe() {
 
 // Checks the automatic compaction, if any, that `log_line` announces. Its command looks like a client's.
 void Host::CheckRetention(std::string_view log_line) {
-  if (log_line.find(R"("msg":"compacting")") == std::string_view::npos || process_->is_dead() || state() == nullptr)
-    return;
+  if (!log_line.contains(R"("msg":"compacting")") || process_->is_dead() || state() == nullptr) return;
   const int64_t revision = std::stoll(nlohmann::json::parse(log_line).at("revision").get<std::string>());
   const runtime::Settings& settings = program_->settings;
   const auto applied = cluster_->applied_micros.lower_bound(revision);

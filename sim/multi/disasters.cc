@@ -141,7 +141,7 @@ void Recovery::RebuildReplicas(Host& host) {
     const NodeId voter = group->VoterOn(host.number());
     if (voter == kNoNode || !operator_.CanLose(*group, voter)) continue;
     auto paths = FilesAt(host.disk(), DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, group->id, voter));
-    std::erase_if(paths, [](const std::string& path) { return path.find("/snapshot-") == std::string::npos; });
+    std::erase_if(paths, [](const std::string& path) { return !path.contains("/snapshot-"); });
     if (paths.empty()) continue;
     for (const std::string& path : paths) host.disk().Damage(path, host.disk().Content(path).size() - 1, 1);
     group->replicas[voter].is_damaged = true;

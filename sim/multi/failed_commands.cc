@@ -143,7 +143,7 @@ class CommandDrill : private DrillSite {
       Complete(absl::StrCat("move ", from, " ", to), Following(client::PlanMove(from, to, 1)));
       if (from == to) return;
     }
-    if (std::ranges::count(FindVoters(), from) != 0) FailSuccess("move or remove", "the voter stays");
+    if (std::ranges::contains(FindVoters(), from)) FailSuccess("move or remove", "the voter stays");
   }
 
   // The former members return, stop, and keep their data.
@@ -173,7 +173,7 @@ class CommandDrill : private DrillSite {
     const Call list = [](client::AdminCaller& admin, const runtime::Completion& done) {
       admin.Look(0, [done](const absl::StatusOr<client::Survey>& listing) {
         const bool tells = !listing.ok() || !listing->DescribeSilence().empty() ||
-                           std::ranges::count(listing->FindMissingGroups(), kGroup) != 0;
+                           std::ranges::contains(listing->FindMissingGroups(), kGroup);
         done(tells ? absl::NotFoundError("the listing shows a loss") : absl::OkStatus());
       });
     };

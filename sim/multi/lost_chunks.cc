@@ -62,7 +62,7 @@ void HarmChunk(runtime::MemoryDisk& disk, const std::string& directory, const Re
 absl::Status JudgeRead(const RecentObject& object, const runtime::Answer& answer,
                        const std::vector<std::string>& lost) {
   const auto reply = runtime::objects::DecodeReadReply(answer.reply);
-  const bool is_reported = std::ranges::count(lost, object.key) != 0;
+  const bool is_reported = std::ranges::contains(lost, object.key);
   if (object.harm == RecentObject::Harm::kNone) {
     if (!reply.ok()) return reply.status();
     return reply->bytes == object.bytes && !is_reported ? absl::OkStatus() : absl::DataLossError("it is not intact");
@@ -208,7 +208,7 @@ void Recovery::PlanDeletion(const GroupRecord& group, Host& survivor, const std:
     recent_writer_->objects().Delete(group.id, *key, deleted);
   });
   steps_.Do([this, &group, &survivor, key] {
-    if (std::ranges::count(ListLostKeys(survivor, group.id), *key) == 0) return;
+    if (!std::ranges::contains(ListLostKeys(survivor, group.id), *key)) return;
     context_.Fail("LostChunksSurvived", group, group.VoterOn(survivor.number()),
                   *key + " is deleted, but listed as lost");
   });

@@ -24,7 +24,7 @@ void MishandledFiles::BeforeStart(runtime::MemoryDisk& disk) {
     context_.Log(server_, damage_->description());
     ExcuseSnapshots();
     context_.damaged |= Only(server_);
-    if (damage_->path().ends_with(".pack") && std::ranges::count(own_files_, damage_->path()) == 0)
+    if (damage_->path().ends_with(".pack") && !std::ranges::contains(own_files_, damage_->path()))
       context_.given_pack |= Only(server_);
     context_.once_damaged |= Only(server_);
     has_opened_ = false;

@@ -133,7 +133,7 @@ void Nemesis::DamageFile() {
   world_.Inject(Fault::kDamagedBlock, FaultPhase::kOnce, {host.number(), 0}, kNoNode, static_cast<int64_t>(offset));
   context_.Log(host.number(), absl::StrCat("a bit of ", path, " flips at offset ", offset));
   host.disk().Damage(path, offset, static_cast<char>(1 << world_.choices.Below(8)));
-  if (path.find("/snapshot-") != std::string::npos) context_.rotten_snapshots.insert(host.disk().Content(path));
+  if (path.contains("/snapshot-")) context_.rotten_snapshots.insert(host.disk().Content(path));
   group->replicas[state.id].is_damaged = true;
 }
 

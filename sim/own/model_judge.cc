@@ -143,7 +143,7 @@ void ModelJudge::CheckReply(uint32_t client, const Exchange& exchange, uint64_t 
 }
 
 void ModelJudge::CheckQuestion(uint32_t client, const Exchange& exchange, uint64_t result) {
-  if (std::find(exchange.possible.begin(), exchange.possible.end(), result) != exchange.possible.end()) return;
+  if (std::ranges::contains(exchange.possible, result)) return;
   std::string possible;
   for (const uint64_t number : exchange.possible) {
     absl::StrAppend(&possible, possible.empty() ? "" : " or ", Quoted(answers_[number - 1]));
@@ -157,7 +157,7 @@ void ModelJudge::CheckQuestion(uint32_t client, const Exchange& exchange, uint64
 void ModelJudge::Consider(Exchange& question) {
   const uint64_t answer = NumberOf(ApplyToModel(question.operation));
   std::vector<uint64_t>& possible = question.possible;
-  if (std::find(possible.begin(), possible.end(), answer) == possible.end()) possible.push_back(answer);
+  if (!std::ranges::contains(possible, answer)) possible.push_back(answer);
 }
 
 void ModelJudge::Note(uint32_t client, const Exchange& exchange, Answer answer, uint64_t result, NodeId node) {

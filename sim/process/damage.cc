@@ -51,7 +51,7 @@ bool Overlap(const std::string& a, const std::string& b) {
 Damage::Damage(Fault fault, std::string path, runtime::MemoryDisk& disk, const runtime::MemoryDisk& source)
     : fault_(fault), path_(std::move(path)), misplaced_(FilesAt(source, path_)) {
   // The directories that are created above the path are misplaced too.
-  for (std::string above = path_; !misplaced_.empty() && above.find('/') != std::string::npos;) {
+  for (std::string above = path_; !misplaced_.empty() && above.contains('/');) {
     above.erase(above.rfind('/'));
     if (!disk.IsDirectory(above)) misplaced_.push_back(above);
   }

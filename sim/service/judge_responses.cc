@@ -58,8 +58,7 @@ void Judge::CheckResponseSize(std::string_view method, std::string_view error, s
 void Judge::WroteWithoutResponse(const Asked& asked, CommandKind kind, const std::string& error) {
   Reached(ServiceGoal::kResponseOmitted);
   const Ledger::Entry* const entry = Claim(asked, kind, [&](const Ledger::Entry& candidate) {
-    return candidate.error == Error::kNone && candidate.body == asked.request &&
-           error.find(EffectOf(candidate)) != std::string::npos;
+    return candidate.error == Error::kNone && candidate.body == asked.request && error.contains(EffectOf(candidate));
   });
   if (entry == nullptr) Fail("ResponseLimitProp", "the log has no write that explains this error: " + error);
 }

@@ -53,7 +53,7 @@ void Judge::LoginAnswered(const std::string& user, const Asked& asked, const std
   Reached(is_accepted ? ServiceGoal::kLoggedIn : ServiceGoal::kLoginRefused);
   const std::vector<std::string> hashes = ledger_.PasswordsOf(user, asked.told, ledger_.size());
   // A login may be refused if the password is changed while it is in progress, even to the same password.
-  if (is_accepted ? std::ranges::count(hashes, hash) > 0 : hashes != std::vector{hash}) return;
+  if (is_accepted ? std::ranges::contains(hashes, hash) : hashes != std::vector{hash}) return;
   Fail("LoginProp", absl::StrCat(user, is_accepted ? " logged in with a wrong" : " was refused with the right",
                                  " password, at positions ", asked.told, " to ", ledger_.size()));
 }

@@ -98,8 +98,8 @@ class WatchAudit final : public CallAudit {
     const std::string zero(1, '\0');
     Watched watched{.key = asked.key().empty() ? zero : asked.key(),
                     .range_end = asked.range_end(),
-                    .puts = std::ranges::count(asked.filters(), etcdserverpb::WatchCreateRequest::NOPUT) == 0,
-                    .deletions = std::ranges::count(asked.filters(), etcdserverpb::WatchCreateRequest::NODELETE) == 0,
+                    .puts = !std::ranges::contains(asked.filters(), etcdserverpb::WatchCreateRequest::NOPUT),
+                    .deletions = !std::ranges::contains(asked.filters(), etcdserverpb::WatchCreateRequest::NODELETE),
                     .prev_kv = asked.prev_kv(),
                     .fragments = asked.fragment(),
                     .next = asked.start_revision()};

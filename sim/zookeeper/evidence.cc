@@ -102,7 +102,7 @@ class FieldList {
 
   void ReadBody(znodes::OpCode op) {
     using enum znodes::OpCode;
-    const auto is = [op](std::initializer_list<znodes::OpCode> ops) { return std::ranges::count(ops, op) != 0; };
+    const auto is = [op](std::initializer_list<znodes::OpCode> ops) { return std::ranges::contains(ops, op); };
     if (is({kMulti, kMultiRead}) && step_.empty()) ReadSteps();
     if (is({kCreate, kCreate2, kCreateContainer, kCreateTtl, kSync})) Add("path", InQuotes(in_.String()));
     if (is({kGetData, kSasl})) {

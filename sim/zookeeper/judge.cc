@@ -69,12 +69,12 @@ void Judge::Fail(std::string property, const std::string& evidence) {
 void Judge::LogIn(OpCode op, std::string_view body, std::vector<znodes::Id>& identities) {
   const znodes::Request auth = Decoded(op, body);
   const auto add = [&identities](const znodes::Id& identity, bool is_super) {
-    if (std::ranges::count(identities, identity) != 0) return;
+    if (std::ranges::contains(identities, identity)) return;
     identities.push_back(identity);
     if (is_super) identities.push_back({"super", ""});
   };
   if (const auto proof = context_.sasl_proofs.find(auth.data.value_or("")); proof != context_.sasl_proofs.end()) {
-    add({"sasl", proof->second}, std::ranges::count(context_.options.sasl_super_users, proof->second) != 0);
+    add({"sasl", proof->second}, std::ranges::contains(context_.options.sasl_super_users, proof->second));
   }
   for (const Login& login : {kAlice, kBob, kSuper}) {
     if (auth.data != login.credential) continue;

@@ -287,7 +287,7 @@ void Ledger::OnWrite(const znodes::Write& write, znodes::Error /*error*/, std::s
   znodes::Request request;
   LOCKSTEP_CHECK(znodes::DecodeRequest(sent.op, sent.body, request) == znodes::Error::kOk);
   // A member with SASL users serves only once sasl ACLs are allowed. Another member may not have learned of that yet.
-  const bool is_marked = std::ranges::count(znodes::JuteReader(write.identities).Ids(), znodes::kSaslAllowed) > 0;
+  const bool is_marked = std::ranges::contains(znodes::JuteReader(write.identities).Ids(), znodes::kSaslAllowed);
   if (is_marked && machine_->cluster_version() < kvsm::kClusterVersionSasl) {
     return Fail("ClusterVersion", "a write may set a sasl ACL, which the cluster version does not allow");
   }

@@ -293,7 +293,7 @@ class CounterSearch final : public CounterFrontier {
       const Definite& call = now_.slots[slot];
       if (call.reads) {
         ceiling = std::min(ceiling, {call.number, call.complete});
-        if (std::ranges::count(targets, call.number) == 0) targets.push_back(call.number);
+        if (!std::ranges::contains(targets, call.number)) targets.push_back(call.number);
         continue;
       }
       uint64_t twins = 0;

@@ -198,7 +198,7 @@ void RevisionCheck::CheckFact(const AnswerName& name, const RangeFact& range) {
     }
     ++present;
     if (std::pair(known->revision, *at) < std::pair(latest.revision, missing)) continue;
-    if (std::find(range.keys.begin(), range.keys.end(), *at) != range.keys.end()) continue;
+    if (std::ranges::contains(range.keys, *at)) continue;
     latest = *known;
     missing = *at;
   }

@@ -88,8 +88,7 @@ void Storyteller::FindLostEntry() {
   std::vector<uint64_t> indexes = {why_.lost_index, mark_.index};
   // A check of the clients may notice a loss that no check of the logs has reported. A command is preferred.
   const std::string& property = columns_.violation->property();
-  const bool may_be_loss =
-      why_.subject == Explanation::Subject::kClients || std::ranges::count(kOfLosses, property) != 0;
+  const bool may_be_loss = why_.subject == Explanation::Subject::kClients || std::ranges::contains(kOfLosses, property);
   std::pair<bool, uint64_t> found;
   uint64_t committed = 0;
   for (const Change& change : chronicle_.changes) {

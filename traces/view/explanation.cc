@@ -118,7 +118,7 @@ uint64_t BareIndex(absl::string_view evidence) {
 Explanation Explain(const proto::Violation& violation, bool has_adapter) {
   using Subject = Explanation::Subject;
   const std::string& property = violation.property();
-  const auto is_among = [&property](const auto& names) { return std::ranges::count(names, property) != 0; };
+  const auto is_among = [&property](const auto& names) { return std::ranges::contains(names, property); };
   Explanation result{.text = violation.evidence()};
   if (has_adapter) SplitEvidence(result);
   if (is_among(kOfClients)) {

@@ -46,7 +46,7 @@ bool Storyteller::IsMajorFault(int event) const {
   if (KindAt(event) != EventKind::kFault) return KindAt(event) == EventKind::kCrash;
   const proto::Fault& fault = chronicle_.faults.at(event);
   return fault.node().number() != 0 && fault.phase() == proto::PHASE_ONCE && !fault.name().starts_with("crash") &&
-         std::ranges::count(kMinorFaults, fault.name()) + std::ranges::count(kCompanions, fault.name()) == 0;
+         !std::ranges::contains(kMinorFaults, fault.name()) && !std::ranges::contains(kCompanions, fault.name());
 }
 
 void Storyteller::TellFault(int event, Weight weight) {
@@ -80,8 +80,8 @@ std::string Storyteller::CutInWords(uint32_t node, int event) const {
   const auto& links = columns_.cuts.links[*cut];
   std::map<size_t, std::set<uint32_t>> others;
   for (const uint32_t other : columns_.nodes) {
-    const size_t way = (std::ranges::count(links, std::pair(node, other)) != 0 ? 1 : 0) +
-                       (std::ranges::count(links, std::pair(other, node)) != 0 ? 2 : 0);
+    const size_t way = (std::ranges::contains(links, std::pair(node, other)) ? 1 : 0) +
+                       (std::ranges::contains(links, std::pair(other, node)) ? 2 : 0);
     if (way != 0 && other != node) others[way].insert(other);
   }
   return absl::StrJoin(others, ", ", [](std::string* out, const auto& way) {
@@ -166,7 +166,7 @@ void Storyteller::HideFaults() {
     if (involved_.contains(event)) continue;
     if (kind == EventKind::kFault) {
       const proto::Fault& fault = chronicle_.faults.at(event);
-      const bool is_minor = std::ranges::count(kMinorFaults, fault.name()) != 0;
+      const bool is_minor = std::ranges::contains(kMinorFaults, fault.name());
       const bool is_companion = !is_minor && moments.contains(columns_.micros[event]);
       // An operator's action, such as a restore, may strike the whole cluster.
       const bool strikes_all = !is_minor && fault.node().number() == 0 && fault.phase() == proto::PHASE_ONCE;

@@ -223,7 +223,7 @@ Error Model::SetAcl(const Operation& operation, Call& call) {
   Node& node = nodes_.at(path);
   if (!Allows(node.acl, kPermitAdmin, call.identities)) return Error::kNoAuth;
   if (operation.version != -1 && operation.version != node.stat.aversion) return Error::kBadVersion;
-  const bool is_exempt = EncodeAcl(*acl).size() <= 256 && std::ranges::count(call.identities, kSaslAllowed) > 0;
+  const bool is_exempt = EncodeAcl(*acl).size() <= 256 && std::ranges::contains(call.identities, kSaslAllowed);
   if (call.moment.no_space && !is_exempt && EncodeAcl(*acl).size() > EncodeAcl(node.acl).size()) return Error::kNoSpace;
   node.acl = *acl;
   node.stat.aversion = VersionAfter(node.stat.aversion);

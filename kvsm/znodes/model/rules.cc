@@ -160,7 +160,7 @@ std::optional<std::vector<Grant>> StoredAcl(const std::vector<Acl>& requested, I
   for (auto entry = requested.begin(); entry != requested.end(); ++entry) {
     if (std::find(requested.begin(), entry, *entry) != entry) continue;
     std::vector<Id> ids;
-    if (entry->id.scheme == "sasl" && std::ranges::count(identities, kSaslAllowed) == 0) return std::nullopt;
+    if (entry->id.scheme == "sasl" && !std::ranges::contains(identities, kSaslAllowed)) return std::nullopt;
     if (IsLegalId(entry->id)) ids.push_back(entry->id);
     for (const Id& identity : identities) {
       if (entry->id.scheme == "auth" &&

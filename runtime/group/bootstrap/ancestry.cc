@@ -37,7 +37,7 @@ bool Supersedes(const Ancestry& ancestry, uint64_t identity) {
   // Release 0.3.0 recorded no ancestors, but every forced identity shows the founders' one from which it derives.
   const bool is_origin =
       (ancestry.front() & ~identity & roster::kChosenByLeader) != 0 && AreRelated(ancestry.front(), identity);
-  return is_origin || std::ranges::count(ancestry, identity) != 0;
+  return is_origin || std::ranges::contains(ancestry, identity);
 }
 
 std::string EncodeAncestry(const Ancestry& ancestry) { return absl::StrJoin(ancestry, " "); }

@@ -23,7 +23,7 @@ bool IsNewest(NodeId newest, const NodeSet& members, const std::map<NodeId, Stan
   return std::ranges::all_of(members, [&](NodeId member) {
     const Standing& other = standings.at(member);
     const LogPosition last = other.ends.front();
-    const bool shares_history = member == newest || last.index == 0 || std::ranges::count(other.witnessed, newest) != 0;
+    const bool shares_history = member == newest || last.index == 0 || std::ranges::contains(other.witnessed, newest);
     return shares_history && Covers(standings.at(newest), last);
   });
 }

@@ -107,7 +107,7 @@ AdminService::AdminService(Host host, AdminOptions options) : host_(std::move(ho
 AdminService::~AdminService() { host_.groups.SetAdministration(nullptr); }
 
 void AdminService::Handle(const std::string& client, std::string_view bytes, const AnswerDone& done) {
-  if (std::ranges::count(options_.administrators, client) == 0) {
+  if (!std::ranges::contains(options_.administrators, client)) {
     host_.log(
         absl::StrCat("refused an administrative call of '", absl::CHexEscape(client), "', who is no administrator"));
     return done(

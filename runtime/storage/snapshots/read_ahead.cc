@@ -51,7 +51,7 @@ void ReadAhead::MaybeDeliver(const Place& place) {
 void ReadAhead::Retain(const std::vector<LogPosition>& in_use) {
   std::erase_if(chunks_, [&in_use](const auto& entry) {
     const LogPosition last{std::get<0>(entry.first), std::get<1>(entry.first)};
-    return !entry.second.done && std::find(in_use.begin(), in_use.end(), last) == in_use.end();
+    return !entry.second.done && !std::ranges::contains(in_use, last);
   });
 }
 

@@ -21,7 +21,7 @@ Dismissal::Dismissal(ServiceContext& context)
       timer_(context.scheduler) {}
 
 RpcMethod Dismissal::Guard(std::string_view name, RpcMethod method) {
-  if (std::ranges::count(kDismissedMethods, name) == 0) return method;
+  if (!std::ranges::contains(kDismissedMethods, name)) return method;
   Line& line = name.ends_with("/LeaseKeepAlive") ? renewals_ : others_;
   if (const auto* const unary = std::get_if<RpcUnary>(&method)) {
     return RpcUnary([this, &line, inner = *unary](std::string_view request, std::shared_ptr<RpcCall> call) {

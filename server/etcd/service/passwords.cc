@@ -21,7 +21,7 @@ std::string Crypt(const std::string& password, const char* setting) {
 }  // namespace
 
 bool CanBeHashed(const std::string& password) {
-  return password.size() <= kPasswordBytesMax && password.find('\0') == std::string::npos;
+  return password.size() <= kPasswordBytesMax && !password.contains('\0');
 }
 
 std::string HashPassword(const std::string& password, int cost, const Salt& salt) {

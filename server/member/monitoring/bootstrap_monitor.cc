@@ -32,7 +32,7 @@ void BootstrapMonitor::ReportMissingFounders(const absl::Status& why) {
   if (takes_part) return;
   std::vector<std::string> names;
   for (const ListedMember& founder : Founders(settings_, book_.record())) {
-    if (std::find(node.awaited.begin(), node.awaited.end(), NodeOf(founder.id)) == node.awaited.end()) continue;
+    if (!std::ranges::contains(node.awaited, NodeOf(founder.id))) continue;
     names.push_back(founder.name.empty() ? book_.NameOf(NodeOf(founder.id)) : founder.name);
   }
   const std::string awaited = absl::StrJoin(names, ",");

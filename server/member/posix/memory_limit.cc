@@ -49,7 +49,7 @@ uint64_t MemoryLimit(const std::string& root) {
       for (const char* name : {"memory.max", "memory.high"}) {
         limit = std::min(limit, CgroupLimit(root + "/sys/fs/cgroup", path, name));
       }
-    } else if (line.find(":memory:") != std::string::npos) {
+    } else if (line.contains(":memory:")) {
       limit = std::min(limit, CgroupLimit(root + "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes"));
     }
   }

@@ -75,7 +75,7 @@ std::vector<Url> HttpUrls(const Settings& settings) {
   return urls;
 }
 
-bool IsListenedFor(const Settings& settings, const Url& url) { return std::ranges::count(HttpUrls(settings), url) > 0; }
+bool IsListenedFor(const Settings& settings, const Url& url) { return std::ranges::contains(HttpUrls(settings), url); }
 
 // ClientTls holds the TLS contexts of the client ports. All of them are null if clients use no TLS.
 struct ClientTls {

@@ -29,7 +29,7 @@ std::string CompatibilityCheck::WhyUnmatchable(const znodes::Id& id) const {
     constexpr size_t kHashSizes[] = {16, 20, 28, 32, 48, 64};
     std::string hash;
     if (!absl::Base64Unescape(std::string(id.id.substr(id.id.find(':') + 1)), &hash) ||
-        hash.size() == limits_.digest_hash_bytes || std::ranges::count(kHashSizes, hash.size()) == 0) {
+        hash.size() == limits_.digest_hash_bytes || !std::ranges::contains(kHashSizes, hash.size())) {
       return "";
     }
     advice = absl::StrCat("their hashes have ", hash.size() * 8,

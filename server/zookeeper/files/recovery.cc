@@ -57,7 +57,7 @@ std::optional<Zxid> ZxidInName(std::string_view name, std::string_view prefix) {
 absl::StatusOr<Listing> List(const FileSystem& file_system, const std::string& directory) {
   Listing listing{.directory = directory};
   auto names = file_system.list(directory);
-  if (names.ok() && std::ranges::count(*names, "version-2") > 0) {
+  if (names.ok() && std::ranges::contains(*names, "version-2")) {
     listing.directory += directory.ends_with('/') ? "version-2" : "/version-2";
     names = file_system.list(listing.directory);
   }

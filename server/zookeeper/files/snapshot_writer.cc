@@ -24,9 +24,7 @@ int64_t EncodeOwner(const znodes::NodeValue& node) {
   return node.kind == znodes::NodeKind::kTtl ? kTtlOwnerMark | node.session_or_ttl : node.session_or_ttl;
 }
 
-bool NamesIpv6(const znodes::Acl& entry) {
-  return entry.id.scheme == "ip" && entry.id.id.find(':') != std::string_view::npos;
-}
+bool NamesIpv6(const znodes::Acl& entry) { return entry.id.scheme == "ip" && entry.id.id.contains(':'); }
 
 }  // namespace
 

@@ -94,7 +94,7 @@ void DecodeCloseSession(JuteReader& in, Transaction& transaction) {
 std::string Hex(int64_t number) { return absl::StrCat("0x", absl::Hex(number)); }
 
 bool IsWellFormedPath(std::string_view path) {
-  return path == "/" || (path.starts_with('/') && !path.ends_with('/') && path.find("//") == std::string_view::npos);
+  return path == "/" || (path.starts_with('/') && !path.ends_with('/') && !path.contains("//"));
 }
 
 absl::StatusOr<Transaction> DecodeTransaction(std::string_view bytes) {

@@ -119,7 +119,7 @@ void TryUnequalMembers(Trial& trial) {
   if (!is_minority && !std::ranges::all_of(members, has_keys_in_memory)) return trial.Skip();
   constexpr int64_t kSmallQuota = kPoolBytes / 6;
   trial.Configure([small_names](runtime::Settings& settings) {
-    UsePool(std::ranges::count(small_names, settings.name) != 0 ? 3 * kSmallQuota : 4 * kPoolBytes, settings);
+    UsePool(std::ranges::contains(small_names, settings.name) ? 3 * kSmallQuota : 4 * kPoolBytes, settings);
     settings.resident_quota_bytes = static_cast<int64_t>(settings.memory_bytes / 3);
     if (!settings.keeps_on_disk) settings.quota_bytes = settings.resident_quota_bytes;
     settings.manages_quota = false;

@@ -18,7 +18,7 @@ constexpr int64_t kOlderLogTimeouts = 8;
 
 // An unused segment names no owner. In the place of a used one, it makes the log an older copy of itself.
 bool IsUnusedSegment(const runtime::MemoryDisk& disk, const std::string& path) {
-  if (path.find("/log/log-") == std::string::npos) return false;
+  if (!path.contains("/log/log-")) return false;
   const auto header = runtime::DecodeSegmentHeader(disk.Content(path).substr(0, runtime::kSegmentHeaderBytes));
   return !header.ok() || !path.ends_with(runtime::SegmentName(header->segment));
 }

@@ -23,7 +23,7 @@ constexpr int64_t kAnswerMicrosMax = 20'000'000;
 constexpr int64_t kAnswerRoundsMax = 48;
 
 bool IsAmong(const google::protobuf::MethodDescriptor& method, std::initializer_list<std::string_view> names) {
-  return std::ranges::find(names, method.name()) != names.end();
+  return std::ranges::contains(names, method.name());
 }
 
 // Returns true if `method` may succeed for a user other than root while authentication is enabled. No such user has a

@@ -42,7 +42,7 @@ class StalledConnection final : public runtime::Connection {
     for (const runtime::SharedBytes& part : parts) {
       pipe_->response_bytes += part.size();
       const std::string_view bytes = part.view();
-      pipe_->is_refused = pipe_->is_refused || bytes.find("Connection: close") != std::string_view::npos;
+      pipe_->is_refused = pipe_->is_refused || bytes.contains("Connection: close");
       for (size_t at = bytes.find(kStatusLine); at != std::string_view::npos; at = bytes.find(kStatusLine, at + 1)) {
         ++pipe_->responses;
       }

@@ -109,7 +109,7 @@ void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
     const auto outage = context.Pick<Outage>({Outage::kDown, Outage::kDown, Outage::kFullDisk});
     steps.Do([&context, members, majority, outage] {
       for (Host* host : members)
-        BeginOutage(context, *host, std::ranges::count(majority, host) == 0 ? outage : Outage::kNone);
+        BeginOutage(context, *host, !std::ranges::contains(majority, host) ? outage : Outage::kNone);
     });
     for (const Host* host : majority) plan_service(*host);
     // After these writes, the members that are down need a snapshot.

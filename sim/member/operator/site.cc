@@ -237,7 +237,7 @@ class MemberSite final : public careless::Site {
   }
 
   void Restore(SiteHost& host, size_t backup, std::vector<uint32_t> servers) {
-    if (std::ranges::count(servers, host.number()) == 0) servers.push_back(host.number());
+    if (!std::ranges::contains(servers, host.number())) servers.push_back(host.number());
     Install(host, {servers});
     const absl::Status status = host.Restore(backups_[backup].bytes);
     Say(absl::StrCat("restores backup ", backup, " on server ", host.number(), ": ", status.ToString()));
@@ -284,7 +284,7 @@ class MemberSite final : public careless::Site {
     const auto found = std::make_shared<uint64_t>();
     const auto find = [found, url = PeerUrl(host.number())](const etcdserverpb::MemberListResponse& list) {
       for (const etcdserverpb::Member& member : list.members()) {
-        if (std::ranges::count(member.peerurls(), url) != 0) *found = member.id();
+        if (std::ranges::contains(member.peerurls(), url)) *found = member.id();
       }
     };
     etcdserverpb::MemberListRequest request;
@@ -352,7 +352,7 @@ class MemberSite final : public careless::Site {
     std::erase_if(plans, [](const runtime::RecoveryPlan& plan) { return plan.newest == nullptr; });
     // The operator chooses among several clusters, and stays with that choice.
     auto plan = std::ranges::find_if(plans, [chosen = &found[chosen_]](const runtime::RecoveryPlan& any) {
-      return std::ranges::count(any.usable, chosen) != 0;
+      return std::ranges::contains(any.usable, chosen);
     });
     if (plan == plans.end()) plan = plans.begin();
     const careless::Writes surviving = Surviving([&](careless::SiteHost& host) {

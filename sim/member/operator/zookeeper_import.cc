@@ -67,7 +67,7 @@ ZooKeeperImport DrawZooKeeperImport(Choices& choices, size_t servers) {
 
 void DamageZooKeeperFiles(Choices& choices, zookeeper::files::ServerFiles& server) {
   if (choices.Below(4) == 3) {
-    std::erase_if(server.contents, [](const auto& file) { return file.first.find("/log.") != std::string::npos; });
+    std::erase_if(server.contents, [](const auto& file) { return file.first.contains("/log."); });
   } else {
     // These offsets lie in the checksum or the header of the first transaction. Damage to its framing would only end
     // the file, as in ZooKeeper.

@@ -66,7 +66,7 @@ class Matcher final : public format::CustomFunctions {
   bool UsesField(std::string_view function, bool in_output, std::string_view name) const override {
     return std::ranges::any_of(model_.rules(), [&](const Rule& rule) {
       const Pattern& pattern = in_output ? rule.response_pattern : rule.request_pattern;
-      return rule.function == function && std::ranges::count(pattern.keys, name) != 0;
+      return rule.function == function && std::ranges::contains(pattern.keys, name);
     });
   }
 

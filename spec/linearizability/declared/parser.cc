@@ -128,7 +128,7 @@ void Parser::ParseState() {
     const size_t offset = at_;
     const std::string name = TakeName();
     if (name.empty()) return Fail(offset, "a variable's name");
-    const bool is_known = std::find(model_.names_.begin(), model_.names_.end(), name) != model_.names_.end();
+    const bool is_known = std::ranges::contains(model_.names_, name);
     if (is_known || IsReserved(name)) return FailWith(offset, name + " is taken; choose another name");
     size_t indices = 0;
     if (Take("[")) {
@@ -168,9 +168,7 @@ void Parser::ParseHead(size_t offset) {
 }
 
 size_t Parser::AddLocal(const std::string& name, size_t offset) {
-  const auto is = [&name](const std::vector<std::string>& names) {
-    return std::find(names.begin(), names.end(), name) != names.end();
-  };
+  const auto is = [&name](const std::vector<std::string>& names) { return std::ranges::contains(names, name); };
   if (is(locals_) || is(model_.names_) || IsReserved(name)) FailWith(offset, name + " is taken; choose another name");
   locals_.push_back(name);
   return locals_.size() - 1;

@@ -54,7 +54,7 @@ std::optional<CsvTable> CsvTable::WithHeaderAt(const Source& source, size_t begi
   CsvTable table(source, separator);
   table.header_ = CsvLineAt(source.text(), begin);
   table.first_row_ = begin;
-  if (std::ranges::count(table.header_, separator) < 2 || table.header_.find(':') != std::string_view::npos ||
+  if (std::ranges::count(table.header_, separator) < 2 || table.header_.contains(':') ||
       table.header_.starts_with("; ") || !table.Split(&table.first_row_, &table.names_).ok())
     return std::nullopt;
   std::vector<Cell>& names = table.names_;
@@ -134,7 +134,7 @@ absl::Status CsvTable::Split(size_t* at, std::vector<Cell>* cells) const {
         *at = end + 1;
       }
       skip(" ");
-      if (*at < text.size() && stops.find(text[*at]) == std::string::npos)
+      if (*at < text.size() && !stops.contains(text[*at]))
         return source_->Expected(*at, "a separator after the quoted value");
     } else {
       *at = std::min(text.find_first_of(stops, *at), text.size());

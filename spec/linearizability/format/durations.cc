@@ -86,7 +86,7 @@ std::vector<double> PlausibleScales(const std::vector<Sample>& samples) {
     // A clock with a finer unit and a later epoch can show the same numbers.
     if (is_stated && !(has_whole_starts && scale > scales[0] && pace.LeavesGaps(scale))) continue;
     if (pace.IsTight(scale)) return {scale};
-    if (pace.Fits(scale) && !(has_ticks && pace.longest() * scale < 1) && std::ranges::count(scales, scale) == 0)
+    if (pace.Fits(scale) && !(has_ticks && pace.longest() * scale < 1) && !std::ranges::contains(scales, scale))
       scales.push_back(scale);
   }
   if (scales.empty()) scales = {1};

@@ -80,9 +80,8 @@ class Parser {
     if (map == kAbsent) return;
     for (uint32_t key = map + 1; key < data_[map].next; key = data_[data_[key].next].next) {
       const std::string_view name = data_[key].text;
-      if (std::ranges::find(names, name) != names.end()) continue;
-      if (IsZeroValue(data_, data_[key].next) ||
-          std::ranges::find(options_.ignored_fields, name) != options_.ignored_fields.end()) {
+      if (std::ranges::contains(names, name)) continue;
+      if (IsZeroValue(data_, data_[key].next) || std::ranges::contains(options_.ignored_fields, name)) {
         report_->ignored.Add("field " + Quoted(name));
       } else if (status_.ok()) {
         status_ = source_.ErrorAt(data_[key].offset, absl::StrCat("unknown field ", Quoted(name),

@@ -32,7 +32,7 @@ bool MatchesPattern(std::string_view pattern, std::string_view text) {
   text.remove_prefix(first);
   for (size_t at = first; at != last; at = pattern.find('*', at + 1)) {
     const std::string_view part = pattern.substr(at + 1, pattern.find('*', at + 1) - at - 1);
-    if (text.find(part) == std::string_view::npos) return false;
+    if (!text.contains(part)) return false;
     text.remove_prefix(text.find(part) + part.size());
   }
   return text.ends_with(pattern.substr(last + 1));
@@ -60,7 +60,7 @@ std::string Normalized(std::string_view name) {
   return plain;
 }
 
-bool IsOneOf(std::string_view word, Names names) { return std::ranges::find(names, word) != names.end(); }
+bool IsOneOf(std::string_view word, Names names) { return std::ranges::contains(names, word); }
 
 std::string Spelling(const Datum& datum) {
   if (datum.kind == Datum::Kind::kMap) return datum.integer == 0 ? "{}" : "{...}";
@@ -114,7 +114,7 @@ absl::Status FieldMap::Add(std::string_view entries) {
                        "invoke=, ok=, fail=, unknown=, absent= or a function such as read=; an integer or \"\" after "
                        "nil=; or a positive number after scale="));
     }
-    if (std::ranges::count(*list, pair) != 0) continue;
+    if (std::ranges::contains(*list, pair)) continue;
     if (std::ranges::count(paths, name, &Entries::value_type::first) != 0) {
       return absl::InvalidArgumentError(absl::StrCat("--map: ", name, " is given twice; keep one"));
     }
@@ -171,7 +171,7 @@ void Fields::Enter(uint32_t object) {
   }
 }
 
-bool Fields::IsIgnored(const Field& field) const { return std::ranges::count(ignored_, data_[field.key].text) != 0; }
+bool Fields::IsIgnored(const Field& field) const { return std::ranges::contains(ignored_, data_[field.key].text); }
 
 bool Fields::IsMapped(std::string_view role) const { return std::ranges::count(mapped_, role, &Mapped::role) != 0; }
 

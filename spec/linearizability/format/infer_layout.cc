@@ -180,7 +180,7 @@ std::optional<MapEntries> AsFunctions(const Column& column) {
   for (const auto& [name, words] : names) {
     std::string own;
     for (const std::string& word : words) {
-      if (std::ranges::any_of(names, [&](const auto& other) { return std::ranges::count(other.second, word) == 0; }))
+      if (std::ranges::any_of(names, [&](const auto& other) { return !std::ranges::contains(other.second, word); }))
         own += word;
     }
     if (!KindOf(own)) return std::nullopt;

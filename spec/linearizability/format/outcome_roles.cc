@@ -114,7 +114,7 @@ OutcomeWord StatusWord(std::string_view text) {
 bool SaysNoResponse(std::string_view text) {
   const std::string letters = LettersOf(text);
   const auto has = [&](Names parts) {
-    return std::ranges::any_of(parts, [&](std::string_view part) { return letters.find(part) != std::string::npos; });
+    return std::ranges::any_of(parts, [&](std::string_view part) { return letters.contains(part); });
   };
   // Such a message may quote a key that is named "timeout".
   if (has({"notfound", "nosuch", "notexist", "nokey"})) return false;
@@ -252,8 +252,7 @@ void OutcomeRoles::Finish(HistoryFile* file) const {
     // An entry of --map would overrule the type of an event, and could claim more about a text than the file says.
     // A pattern could also match a text whose role is in doubt.
     row.is_remark = file->format != Format::kIntervals || seen.word >= OutcomeWord::kError ||
-                    (seen.word == OutcomeWord::kAbsent && seen.ends_write) ||
-                    (has_doubts && kind.find('*') != std::string::npos);
+                    (seen.word == OutcomeWord::kAbsent && seen.ends_write) || (has_doubts && kind.contains('*'));
     if (seen.is_open || seen.word < OutcomeWord::kError) file->table.push_back(std::move(row));
   }
   if (cas_failure_line_ != 0 && !options_.failed_cas && options_.functions == nullptr) {

@@ -30,7 +30,7 @@ Utf16 Utf16Of(std::string_view bytes) {
 
 bool HasOldLineEnds(std::string_view text) {
   const std::string_view beginning = text.substr(0, 1 << 16);
-  return beginning.find('\r') != std::string_view::npos && text.find('\n') == std::string_view::npos;
+  return beginning.contains('\r') && !text.contains('\n');
 }
 
 absl::StatusOr<std::string> Inflate(std::string_view bytes) {

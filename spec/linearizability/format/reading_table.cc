@@ -31,7 +31,7 @@ absl::Status AddEntries(const std::string& entries, ReadOptions* options) {
 }  // namespace
 
 absl::Status AddMapArgument(const std::string& argument, ReadOptions* options) {
-  if (argument.find('=') != std::string::npos) return AddEntries(argument, options);
+  if (argument.contains('=')) return AddEntries(argument, options);
   const absl::StatusOr<Source> source = Source::Open(argument);
   if (!source.ok()) {
     return {source.status().code(),

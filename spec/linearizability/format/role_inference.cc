@@ -98,7 +98,7 @@ class Inference {
     for (const std::string& entry : entries) {
       const std::string text = entry.substr(entry.find('=') + 1);
       const bool is_outcome = IsOneOf(entry.substr(0, entry.find('=')), {"ok", "fail", "unknown", "absent"});
-      if (entry.find(',') != std::string::npos || std::ranges::count(entries_, entry) != 0 ||
+      if (entry.find(',') != std::string::npos || std::ranges::contains(entries_, entry) ||
           (only_paths && !entry.starts_with("op=")) || (is_outcome && !options_.map.MeaningOf(text, text).empty()) ||
           !AddMapArgument(entry, &options_).ok())
         continue;

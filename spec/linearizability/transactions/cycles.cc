@@ -208,7 +208,7 @@ int FirstRead(const History& history, OperationId id, Key key, Value shown = kUn
     if (step.key != key || step.kind != OperationKind::kRead || step.result == kUnknownValue) return false;
     return shown == kUnknownValue || step.result == shown ||
            (values.TypeOf(step.result) == ValuePool::Type::kList &&
-            std::ranges::count(values.AsList(step.result), shown) != 0);
+            std::ranges::contains(values.AsList(step.result), shown));
   });
   return read == steps.end() ? -1 : static_cast<int>(read - steps.begin());
 }
