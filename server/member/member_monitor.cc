@@ -244,7 +244,14 @@ void MemberMonitor::AddNewMemberAddresses(const MembersPage& page) {
   for (const ListedMember& member : page.members) {
     if (member.id == MemberOf(book_.record().self) || book_.table().contains(member.id)) continue;
     const auto url = FirstUrl(member.peer_urls);
-    if (url.ok()) node_.SetAddress(NodeOf(member.id), url->address);
+    if (!url.ok()) continue;
+    const NodeId id = NodeOf(member.id);
+    if (!node_.peers().IsAddressSet(id)) {
+      node_.SetAddress(id, url->address);
+    } else if (!node_.peers().trouble(id).ok()) {
+      // TryOtherAddresses knows only the stored members, but this one's URL may be mistyped too.
+      TryNextAddress(id, url->address);
+    }
   }
 }
 
