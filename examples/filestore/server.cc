@@ -61,6 +61,7 @@ lockstep::MachineFactory MakeFactory(const lockstep::ObjectOptions& options) {
 absl::Status CreateGroups(lockstep::MultiNode& node, lockstep::NodeId self, size_t servers) {
   for (uint64_t group = kNamesGroup; group <= kLastDataGroup; ++group) {
     std::vector<lockstep::NodeId> founders;
+    founders.reserve(3);
     for (uint64_t i = 0; i < 3; ++i) founders.push_back({static_cast<uint32_t>((group - 1 + i) % servers + 1), 0});
     // A replica that has failed or moved since an earlier start must not keep the others from serving.
     if (std::ranges::count(founders, self) == 0 || node.HasHosted(group)) continue;

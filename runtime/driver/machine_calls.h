@@ -42,7 +42,9 @@ class MachineCalls {
   // Like RunInBackground. On a state machine's own thread, the call is stalled if `has_advanced` stays false too long.
   void RunLong(const std::function<absl::Status()>& call, std::function<bool()> has_advanced,
                const Completion& done) const {
-    RunInBackground(call, has_thread_ && stalls_ != nullptr ? stalls_->Watch(done, std::move(has_advanced)) : done);
+    if (!has_thread_ || stalls_ == nullptr) return RunInBackground(call, done);
+    const Completion watched = stalls_->Watch(done, std::move(has_advanced));
+    RunInBackground(call, watched);
   }
   // Returns the Files object whose background thread runs the state machine's calls.
   Files& background() const { return background_; }

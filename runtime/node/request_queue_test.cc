@@ -81,6 +81,7 @@ TEST_F(RequestQueueTest, BlockingCallsAreNotRefusedBecauseOthersHaveFilledTheQue
   for (size_t i = 0; i < kWaitingMax; ++i) Propose("held");
   // The first calls of these threads overtake the queue and stay in flight, so that the others must wait.
   std::vector<std::future<Answer>> answers;
+  answers.reserve(kWindow / 4);
   for (size_t i = 0; i < kWindow / 4; ++i) {
     answers.push_back(
         std::async(std::launch::async, [this] { return queue_.Await(0, SharedBytes("held"), kNever, MakeStart()); }));

@@ -212,6 +212,7 @@ absl::StatusOr<std::unique_ptr<DiskTables>> DiskTables::Make(const DiskTablesOpt
     return absl::InvalidArgumentError("DiskTablesOptions needs at least one table and a `load` function");
   }
   std::vector<StateFamily> families;
+  families.reserve(options.tables.size());
   for (const DiskTable& table : options.tables) {
     families.push_back({.name = table.name, .has_filter = table.has_filter, .is_kept = true, .is_dense = true});
   }

@@ -53,6 +53,7 @@ ClientProcess::ClientProcess(Context& context, const client::MultiCallerOptions&
     : random_(Choices::Seeded(context.world.choices.Bits() + ++context.processes_started)),
       computer_(context, /*drift_ppm_max=*/50'000) {
   std::vector<std::string> addresses;
+  addresses.reserve(context.processes.size());
   for (const NodeId process : context.processes) addresses.push_back(StackWires::ClientAddress(process.number));
   caller_.emplace(client::MultiCaller::Host{computer_.tasks(), computer_.tasks(), *this, computer_.network()},
                   addresses, options);

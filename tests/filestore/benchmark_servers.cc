@@ -95,6 +95,7 @@ void Servers::WaitForAllReplicas() {
 
 std::vector<ProcessUsage> Servers::Measure() const {
   std::vector<ProcessUsage> usage;
+  usage.reserve(processes_.size());
   for (const auto& process : processes_) usage.push_back(MeasureProcess(process->pid()));
   return usage;
 }

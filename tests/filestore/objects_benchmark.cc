@@ -80,6 +80,7 @@ double Seconds(Work work) {
 void InParallel(uint64_t threads, uint64_t count, const std::function<void(uint64_t)>& work) {
   std::atomic<uint64_t> next = 0;
   std::vector<std::future<void>> running;
+  running.reserve(threads);
   for (uint64_t i = 0; i < threads; ++i) {
     running.push_back(std::async(std::launch::async, [&] {
       for (uint64_t number = next++; number < count; number = next++) work(number);

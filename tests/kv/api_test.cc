@@ -16,6 +16,7 @@ using testing::ElementsAre;
 
 std::vector<std::string> KeysOf(const RangeResponse& range) {
   std::vector<std::string> keys;
+  keys.reserve(range.records.size());
   for (const Record& record : range.records) keys.push_back(record.key);
   return keys;
 }

@@ -46,6 +46,7 @@ TEST(PackThreadsTest, PinnedEntriesStayReadableWhileTheyMove) {
   // move the live ones.
   for (Index round = 1; round <= 100; ++round) {
     std::vector<Datum> garbage;
+    garbage.reserve(8);
     for (Index i = 0; i < 8; ++i) garbage.push_back(MakeDatum(round * 8 + i));
     const std::jthread writer([&] { EXPECT_TRUE(store.Put(garbage).ok()); });
     EXPECT_TRUE(store.Collect().ok());

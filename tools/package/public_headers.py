@@ -28,7 +28,8 @@ FORMER_PREFIXES = {
 # The installed copies of these headers have always declared more than the first release's did in the source tree.
 ADDED_INCLUDES = {"runtime/driver/requests.h": '#include "runtime/driver/answer.h"\n'}
 # This text precedes a header's first include of Abseil, so that programs need no compiler option for its old release.
-ABSEIL_PRELUDE = """// Abseil 2022 uses uintptr_t without including its header, and includes <ciso646>, which has a #warning.
+ABSEIL_PRELUDE = """\
+// Abseil 2022 uses uintptr_t without including its header, and includes <ciso646>, which has a #warning.
 #include <cstdint>
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wcpp"

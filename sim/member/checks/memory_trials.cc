@@ -113,6 +113,7 @@ void TryUnequalMembers(Trial& trial) {
   const std::vector<Host*> members = trial.fleet.Members();
   const bool is_minority = trial.context.world.choices.Below(2) == 0;
   std::vector<std::string> small_names;
+  small_names.reserve(members.size());
   for (size_t i = 0; i < (members.size() - 1) / 2 + (is_minority ? 0 : 1); ++i)
     small_names.push_back(absl::StrCat("m", members[i]->number()));
   const auto has_keys_in_memory = [](const Host* host) { return !host->command_line().uses_disk_engine; };

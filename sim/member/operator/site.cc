@@ -123,6 +123,7 @@ class MemberSite final : public careless::Site {
 
   std::vector<uint32_t> AllNumbers() const {
     std::vector<uint32_t> numbers;
+    numbers.reserve(servers_.size());
     for (const SiteHost& host : servers_) numbers.push_back(host.number());
     return numbers;
   }

@@ -135,6 +135,7 @@ class FakeGroups {
 
   void AnnounceAddresses() {
     std::vector<std::string> all;
+    all.reserve(addresses_.size());
     for (const auto& [process, address] : addresses_) all.push_back(address);
     for (const auto& [process, port] : ports_) port->SetMembers(all);
   }
