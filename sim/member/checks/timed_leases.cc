@@ -22,6 +22,9 @@ constexpr int64_t kExpiryMicros = 500'000;
 constexpr int64_t kLeaseTickMicros = 50'000;
 constexpr size_t kTimedLeasesMax = 4;
 
+// A member that answers a grant or a renewal late renews the lease once more, and that write may be as slow.
+int64_t ExtensionAfter(int64_t answer_micros) { return answer_micros >= kLateRenewalMicros ? answer_micros : 0; }
+
 }  // namespace
 
 TimedLeases::TimedLeases(Context& context, Fleet& fleet, Api& api)
@@ -80,9 +83,7 @@ void TimedLeases::Grant(const Host& host) {
         if (!status.ok()) return;
         const int64_t ttl = responses.front().ttl();
         const int64_t took = world_.now - asked;
-        // A member that answers a grant late renews the lease, and that write may be as slow.
-        const int64_t most = MostMicrosOf(ttl) + (took >= kLateRenewalMicros ? took : 0);
-        leases_[responses.front().id()] = {ttl, ttl * 1'000'000 - took, most};
+        leases_[responses.front().id()] = {ttl, ttl * 1'000'000 - took, MostMicrosOf(ttl) + ExtensionAfter(took)};
       });
 }
 
@@ -93,7 +94,7 @@ void TimedLeases::Renew(const Host& host, int64_t id) {
   const Method method{kKeepAliveMethod, "/v3/lease/keepalive", Method::Kind::kFirstOfStream,
                       world_.scenario.request_timeout_micros};
   api_.Call<etcdserverpb::LeaseKeepAliveResponse>(
-      host, kRoot, method, renewal, [this, id](const auto& status, const auto& responses) {
+      host, kRoot, method, renewal, [this, id, asked = world_.now](const auto& status, const auto& responses) {
         // A renewal that has failed may take effect at any time.
         if (!status.ok() || responses.empty()) leases_.erase(id);
         const auto found = leases_.find(id);
@@ -101,7 +102,7 @@ void TimedLeases::Renew(const Host& host, int64_t id) {
         Lease& lease = found->second;
         lease.is_renewing = false;
         lease.least_micros = std::max(lease.least_micros, responses.front().ttl() * 1'000'000 - kLateRenewalMicros);
-        lease.most_micros = MostMicrosOf(lease.ttl_seconds);
+        lease.most_micros = MostMicrosOf(lease.ttl_seconds) + ExtensionAfter(world_.now - asked);
       });
 }
 
