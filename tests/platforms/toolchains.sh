@@ -28,35 +28,35 @@ expect_same_runs() {
 }
 
 check_clang() {
-  install_debian clang
-  build_programs --repo_env=CC=clang --define=precompiled=off '--per_file_copt=.*\.cc$@-Wno-unknown-warning-option'
+  install_debian clang-22
+  build_programs --repo_env=CC=clang-22 --define=precompiled=off '--per_file_copt=.*\.cc$@-Wno-unknown-warning-option'
   expect_same_runs bazel-bin/cli/lockstep
 }
 
-# The programs are cross-compiled against Debian's arm64 libraries, and the simulator runs under QEMU.
+# The programs are cross-compiled against Debian's arm64 libraries, and the simulator runs under QEMU. Debian's cross
+# compiler lacks parts of C++23.
 check_aarch64() {
   local sysroot="$PWD/sysroot" packages
-  install_debian g++-aarch64-linux-gnu lld mmdebstrap qemu-user
-  packages="$(grep -E '^(lib|zlib)' "$root/third_party/packages.txt" | grep -v boost | paste -sd ,)"
-  mmdebstrap --variant=extract --arch=arm64 "--include=$packages" bookworm "$sysroot"
+  install_debian mmdebstrap qemu-user
+  micromamba create -y -q -p "$PWD/gcc" -c conda-forge 'gxx_impl_linux-aarch64>=15'
+  packages="$(grep -E '^(lib|zlib)|json' "$root/third_party/packages.txt" | paste -sd ,)"
+  mmdebstrap --variant=extract --arch=arm64 "--include=libc6-dev,$packages" bookworm "$sysroot"
   local libraries="$sysroot/usr/lib/aarch64-linux-gnu"
   # Absolute links would point out of the sysroot.
   find "$libraries" -maxdepth 1 -lname '/*' -printf '%l %p\n' | while read -r target link; do
     ln -sf "$sysroot$target" "$link"
   done
-  mkdir include libraries
-  ln -s "$sysroot/usr/include/aarch64-linux-gnu/openssl" include
-  # The cross compiler has its own C library.
-  find "$libraries" "$sysroot/lib/aarch64-linux-gnu" -maxdepth 1 -name 'lib*.so*' ! -name 'lib[cm].so*' \
-    -exec ln -sf {} libraries \;
   # Bazel registers the compiler in CC for the processor that uname reports.
   mkdir bin
   printf '%s\n' '#!/bin/sh' "/bin/uname \"\$@\" | sed s/$(uname -m)/aarch64/" >bin/uname
-  chmod +x bin/uname
-  build_programs --repo_env={CC=aarch64-linux-gnu-gcc,"PATH=$PWD/bin:$PATH"} --{,host_}cpu=aarch64 \
-    --define=precompiled=off --{repo,action}_env="CPLUS_INCLUDE_PATH=$PWD/include" \
-    --linkopt={-fuse-ld=lld,"-L$PWD/libraries"}
-  expect_same_runs qemu-aarch64 -L /usr/aarch64-linux-gnu -E "LD_LIBRARY_PATH=$PWD/libraries" bazel-bin/cli/lockstep
+  local paths="-idirafter $sysroot/usr/include/aarch64-linux-gnu -B$libraries"
+  paths+=" -Wl,-rpath-link,$libraries:$sysroot/lib/aarch64-linux-gnu"
+  printf '%s\n' '#!/bin/sh' "exec $PWD/gcc/bin/aarch64-conda-linux-gnu-gcc --sysroot=$sysroot $paths \"\$@\"" >bin/gcc
+  chmod +x bin/uname bin/gcc
+  build_programs --repo_env={"CC=$PWD/bin/gcc","PATH=$PWD/bin:$PATH"} --{,host_}cpu=aarch64 --define=precompiled=off \
+    --linkopt=-fuse-ld=bfd
+  expect_same_runs qemu-aarch64 -L "$sysroot" -E "LD_LIBRARY_PATH=$PWD/gcc/aarch64-conda-linux-gnu/lib" \
+    bazel-bin/cli/lockstep
 }
 
 # Builds the programs with conda-forge's current compiler and libraries. A different RocksDB version performs
@@ -75,13 +75,21 @@ check_newest() {
   for stack in "${stacks[@]}"; do seed_results "$stack" bazel-bin/cli/lockstep; done
 }
 
-# The README's two commands run in a clone of the last commit, in a minimal Debian 13.
+# The README's two commands run in a clone of the last commit, in a minimal Debian 13 with GCC 16.
 check_debian13() {
   install_debian debootstrap
-  debootstrap --variant=minbase trixie root
-  git clone -q "$root" root/lockstep
+  debootstrap --variant=minbase trixie system
+  micromamba create -y -q -p "$PWD/system/opt/gcc" -c conda-forge gxx_impl_linux-64=16
+  local name
+  for name in gcc g++; do
+    printf '%s\n' '#!/bin/sh' "exec /opt/gcc/bin/x86_64-conda-linux-gnu-$name --sysroot=/ \"\$@\"" >"system/usr/local/bin/$name"
+    chmod +x "system/usr/local/bin/$name"
+  done
+  echo /opt/gcc/lib >system/etc/ld.so.conf.d/00-gcc.conf
+  ldconfig -r system
+  git clone -q "$root" system/lockstep
   unshare --mount --pid --fork --kill-child bash -ec '
-    mount -t proc proc root/proc
-    mount --rbind /dev root/dev
-    exec chroot root env -i HOME=/root PATH=/usr/sbin:/usr/bin bash -ec "cd /lockstep; ./run fuzz --minutes=0.5; ./run test --all"'
+    mount -t proc proc system/proc
+    mount --rbind /dev system/dev
+    exec chroot system env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin bash -ec "cd /lockstep; ./run fuzz --minutes=0.5; ./run test --all"'
 }
