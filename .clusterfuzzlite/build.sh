@@ -28,11 +28,12 @@ mkdir -p "$OUT"
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 base="$HOME/.cache/lockstep-bazel-clang"
+mapfile -t options < <("$root/tools/cc/clang_options.sh")
 
 # Prints where Bazel puts what it builds of label $1 with the options of --config=$2.
 build() {
   local path="${1#//}"
-  (cd "$root" && bazel --output_base="$base" build --config="$2" --symlink_prefix=/ "$1" >&2)
+  (cd "$root" && bazel --output_base="$base" build --config="$2" "${options[@]}" --symlink_prefix=/ "$1" >&2)
   echo "$base/execroot/lockstep/bazel-out/k8-opt/bin/${path/://}"
 }
 

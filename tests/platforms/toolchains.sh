@@ -29,7 +29,10 @@ expect_same_runs() {
 
 check_clang() {
   install_debian clang-22
-  build_programs --repo_env=CC=clang-22 --define=precompiled=off '--per_file_copt=.*\.cc$@-Wno-unknown-warning-option'
+  local -a options
+  mapfile -t options < <("$root/tools/cc/clang_options.sh")
+  build_programs --repo_env=CC=clang-22 "${options[@]}" --define=precompiled=off \
+    '--per_file_copt=.*\.cc$@-Wno-unknown-warning-option'
   expect_same_runs bazel-bin/cli/lockstep
 }
 
