@@ -5,6 +5,14 @@
 // Abseil 2022 uses uintptr_t without including its header.
 #include <cstdint>
 
+// Most standard headers include <format>, whose formatters every translation unit then instantiates, used or not. That
+// takes more than half a second. libstdc++ exports these two instances, but declares them only for C++20.
+#include <format>
+namespace std::__format {
+extern template _Sink_iter<char> __do_vformat_to<char, 1>(_Sink_iter<char>, string_view, format_context&);
+extern template _Sink_iter<wchar_t> __do_vformat_to<wchar_t, 1>(_Sink_iter<wchar_t>, wstring_view, wformat_context&);
+}  // namespace std::__format
+
 // These are the headers themselves.
 #include <absl/container/flat_hash_map.h>
 #include <absl/status/status.h>

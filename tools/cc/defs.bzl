@@ -7,6 +7,9 @@ because --define=precompiled=off disables the header.
 # Abseil 2022 uses uintptr_t without including its header. The precompiled header includes that too.
 _WITHOUT_HEADER = ["-include", "cstdint"]
 
+# Test code need not be fast. This level compiles in two thirds of the time of -O1, and no slower than -O0.
+TEST_COPTS = ["-Og"]
+
 def _with_headers(name, arguments):
     if not arguments.get("srcs"):
         return arguments
@@ -49,6 +52,4 @@ def with_seed(deps, arguments):
 
 def cc_test(copts = [], **arguments):
     arguments = with_seed(arguments.get("deps", []), arguments)
-
-    # Test code need not be fast, and -O1 compiles a fifth faster.
-    native.cc_test(**_with_headers("common_test", dict(arguments, copts = copts + ["-O1"])))
+    native.cc_test(**_with_headers("common_test", dict(arguments, copts = copts + TEST_COPTS)))
