@@ -2,9 +2,10 @@
 """Runs tidy.sh on many sources: tools/tidy.py HEADERS SOURCE...
 
 clang-tidy spends most of its time in headers, so related sources are checked as one translation unit. If such a unit
-has a finding or does not compile, it is split in halves. Only the findings in single sources count.
+has a finding or does not compile, it is split. Only the findings in single sources count.
 """
 
+import bisect
 import collections
 import concurrent.futures
 import os
@@ -15,7 +16,8 @@ from pathlib import Path
 
 from cc import unity
 
-SOURCES_PER_UNIT = 16
+# A unit costs about ten sources' time before its first line. A larger one is more likely to need splitting.
+SOURCES_PER_UNIT = 48
 UNITS = Path(".build/tidy")
 
 
@@ -31,17 +33,17 @@ def as_aliases(text: str) -> str:
 
 
 def make_units(texts: dict[str, str]) -> list[list[str]]:
-    """Groups the sources of each top-level folder and its subfolder, and keeps tests apart from the others."""
+    """Groups the sources of each top-level folder, and keeps tests apart from the others. The largest come first."""
     groups: dict[tuple[str, bool], dict[str, str]] = collections.defaultdict(dict)
     units = []
     for path, text in texts.items():
         if may_have_unused_using(text):
             units.append([path])
         else:
-            groups["/".join(Path(path).parent.parts[:2]), path.endswith("_test.cc")][path] = as_aliases(text)
+            groups[Path(path).parts[0], path.endswith("_test.cc")][path] = as_aliases(text)
     for group in groups.values():
         units += unity.partition(group, -(-len(group) // SOURCES_PER_UNIT))
-    return [unit for unit in units if unit]
+    return sorted(filter(None, units), key=len, reverse=True)
 
 
 def prepare(path: str, text: str) -> str:
@@ -50,16 +52,25 @@ def prepare(path: str, text: str) -> str:
     return unity.isolate(path, text) if path.endswith("_test.cc") else text
 
 
+def split(joined: Path, unit: list[str], output: str) -> list[list[str]]:
+    """Separates the sources in which `output` reports errors from the others, or else returns the halves of `unit`."""
+    lines = joined.read_text(encoding="utf-8").split("\n")
+    starts = [lines.index(f'#line 1 "{path}"') for path in unit]
+    errors = re.findall(rf"{re.escape(joined.name)}:(\d+):\d+: error: ", output)
+    suspects = {unit[bisect.bisect_left(starts, int(line)) - 1] for line in errors}
+    if len(suspects) in (0, len(unit)):
+        suspects = set(unit[:len(unit) // 2])
+    return [[path for path in unit if path in suspects], [path for path in unit if path not in suspects]]
+
+
 def check(headers: str, texts: dict[str, str], unit: list[str]) -> bool:
     """Returns true if clang-tidy finds nothing in the sources of `unit`. Prints the findings."""
     if len(unit) == 1:
         return subprocess.run(["tools/tidy.sh", headers, unit[0]]).returncode == 0
     joined = UNITS / re.sub(r"[^\w.]", "_", f"{len(unit)}_{unit[0]}")
     joined.write_text(unity.join(texts, unit), encoding="utf-8")
-    if subprocess.run(["tools/tidy.sh", headers, joined], capture_output=True).returncode == 0:
-        return True
-    half = len(unit) // 2
-    return all([check(headers, texts, unit[:half]), check(headers, texts, unit[half:])])
+    result = subprocess.run(["tools/tidy.sh", headers, joined], capture_output=True, text=True, errors="replace")
+    return result.returncode == 0 or all([check(headers, texts, part) for part in split(joined, unit, result.stdout)])
 
 
 def main() -> int:
