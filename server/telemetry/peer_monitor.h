@@ -27,7 +27,6 @@ class PeerMonitor {
   void OnConnected(NodeId peer);
   // `was_up` is true if a connection was lost, and false if an attempt to connect failed.
   void OnDisconnected(NodeId peer, const absl::Status& why, bool was_up);
-  void Forget(NodeId peer) { peers_.erase(peer); }
 
   // Logs the unreachable voters if they prevent a quorum. Call it while no leader is known.
   void LogUnreachableVoters(const Configuration& configuration, NodeId self);
