@@ -21,7 +21,7 @@ void AppendQueue::Add(Envelope envelope, Index missing) {
   auto& queue = queues_[peer];
   const bool repeats = std::ranges::any_of(queue, [&append](const auto& waiting) {
     const AppendEntries& earlier = AppendOf(waiting->envelope);
-    return earlier.previous == append.previous && earlier.last_index() == append.last_index();
+    return earlier.previous == append.previous && (!earlier.entries.empty() || append.entries.empty());
   });
   if (repeats || queue.size() >= std::max<size_t>(waiting_max_, 1)) return;
   queue.push_back(std::make_shared<Waiting>(Waiting{.envelope = std::move(envelope), .is_read = missing == 0}));

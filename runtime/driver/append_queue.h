@@ -2,7 +2,8 @@
 // because a read that hangs on the event loop would stop the heartbeats.
 //
 // Later AppendEntries messages to the same peer wait behind such a message, since the peer would reject them. No other
-// message waits. A message that repeats a waiting one is dropped, and so is one that finds the peer's queue full.
+// message waits. A message that finds the peer's queue full is dropped. So is one that begins with the same entry as a
+// waiting one, because the core repeats its probe after each heartbeat, with all the entries that it has by then.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_APPEND_QUEUE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_APPEND_QUEUE_H_
 

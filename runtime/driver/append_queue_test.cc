@@ -76,6 +76,21 @@ TEST_F(AppendQueueTest, NeitherRepetitionsNorOtherMessagesPileUp) {
   EXPECT_EQ(sent_, " 2:1 2:2 2:3 3:1");
 }
 
+TEST_F(AppendQueueTest, AProbeThatHasGrownIsARepetition) {
+  for (Index last = 2; last <= 9; ++last) Add(2, 1, last, /*missing=*/2);
+  clock_.Advance(1);
+  EXPECT_EQ(sent_, " 2:12");
+}
+
+TEST_F(AppendQueueTest, EntriesDoNotRepeatAnEmptyRequest) {
+  Add(2, 1, 2, /*missing=*/2);
+  Add(2, 3, 2, /*missing=*/0);
+  Add(2, 3, 2, /*missing=*/0);
+  Add(2, 3, 4, /*missing=*/0);
+  clock_.Advance(1);
+  EXPECT_EQ(sent_, " 2:12 2: 2:34");
+}
+
 TEST_F(AppendQueueTest, AReadMayOutlastItsMessageAndTheQueue) {
   Add(2, 1, 2, /*missing=*/2);
   queue_->Clear();

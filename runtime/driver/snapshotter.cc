@@ -213,9 +213,12 @@ void Snapshotter::SendChunk(Message message, uint64_t group) {
   const NodeId peer = message.dest;
   // The peer will need the log behind this image. If that is compacted meanwhile, it needs another image, for ever.
   is_needed_ = true;
+  const auto [read, is_new] = reading_.emplace(peer, message.term, chunk.last_included.index, chunk.offset);
+  if (!is_new) return;
   host_.snapshots.ReadChunk(
       chunk.last_included, chunk.offset, chunk.bytes,
-      lifetime_.Guard([this, message = std::move(message), group, peer](absl::StatusOr<Payload> payload) {
+      lifetime_.Guard([this, message = std::move(message), group, peer, read](absl::StatusOr<Payload> payload) {
+        reading_.erase(read);
         if (payload.ok()) {
           callbacks_.send({group, message, {*std::move(payload)}});
         } else if (absl::IsDataLoss(payload.status())) {

@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -74,7 +75,8 @@ class Snapshotter {
   // A state machine has at most one frozen state at a time, so no image is taken while one is being exported.
   void SetExporting(bool exporting) { exporting_ = exporting; }
 
-  // Attaches the bytes of an InstallSnapshot message, then sends it.
+  // Attaches the bytes of an InstallSnapshot message, then sends it. Drops it if it repeats one whose bytes are still
+  // being read, because each repetition would delay the next chunk, and so cause more of them.
   void SendChunk(Message message, uint64_t group);
   // Notes that a peer whose log matches up to `match_index` is being sent the image at `image_index`. If that peer has
   // installed an earlier image, the log did not reach back to it for long enough, and is now kept longer.
@@ -151,6 +153,8 @@ class Snapshotter {
   bool verified_ = false;  // What is being installed is current, but the log is not emptied yet.
   bool restoring_ = false;
   bool is_full_ = false;  // The disk of the state to be restored.
+  // Holds the peer, the term, the snapshot's index and the offset of each message whose chunk is being read.
+  std::set<std::tuple<NodeId, Term, Index, uint64_t>> reading_;
 };
 
 }  // namespace lockstep::runtime

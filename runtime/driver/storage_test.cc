@@ -357,6 +357,24 @@ TEST_F(StorageTest, AnInterruptedTransferGoesOnWhereItWas) {
   EXPECT_LT(cluster->messages["InstallSnapshot"], chunks + chunks / 4);
 }
 
+TEST_F(StorageTest, RepeatedChunksDoNotPileUpBeforeASlowDisk) {
+  core.snapshot_chunk_bytes = 500;
+  uint32_t leader = Start(3);
+  const uint32_t behind = Other(leader);
+  cluster->LosePower(behind);
+  leader = cluster->AwaitLeader();
+  for (int i = 0; i < 40; ++i) Put(leader, "k" + std::to_string(i) + "=" + std::string(500, 'x'));
+  cluster->driver(leader).TakeSnapshot();
+  cluster->clock().Advance(100'000);
+  const Snapshot snapshot = cluster->driver(leader).state().snapshot;
+  const int64_t chunks = static_cast<int64_t>(snapshot.bytes / 500 + 1);
+  const int64_t read_micros = cluster->options.heartbeat_micros * 9 / 2;
+  cluster->disk(leader).delay = read_micros;
+  ASSERT_TRUE(cluster->Start(behind).ok());
+  const auto is_installed = [&] { return cluster->driver(behind).state().snapshot == snapshot; };
+  EXPECT_TRUE(cluster->clock().RunUntil(is_installed, 2 * chunks * read_micros));
+}
+
 // The process ended after a received snapshot had been made current, and before the log was emptied for it. Until that
 // has been made good on disk, nothing may be written behind the old log: the next start could not read it, or would
 // take it for what the snapshot replaces.
