@@ -14,7 +14,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cc import unity
+from cc import conflicts, unity
 
 # A unit costs about ten sources' time before its first line. A larger one is more likely to need splitting.
 SOURCES_PER_UNIT = 48
@@ -27,22 +27,17 @@ def may_have_unused_using(text: str) -> bool:
     return any(not re.search(rf"(?<![\w.])(?<!::){name}\b", code) for name in re.findall(r"using \S+::(\w+);", code))
 
 
-def as_aliases(text: str) -> str:
-    """Rewrites using-declarations as aliases, so that unity.partition sees the names that they introduce."""
-    return re.sub(r"^using (\S+::(\w+));", r"using \2 = \1;", text, flags=re.MULTILINE)
-
-
 def make_units(texts: dict[str, str]) -> list[list[str]]:
     """Groups the sources of each top-level folder, and keeps tests apart from the others. The largest come first."""
     groups: dict[tuple[str, bool], dict[str, str]] = collections.defaultdict(dict)
     units = []
     for path, text in texts.items():
-        if may_have_unused_using(text):
+        if may_have_unused_using(text) or conflicts.uses_namespace(path):
             units.append([path])
         else:
-            groups[Path(path).parts[0], path.endswith("_test.cc")][path] = as_aliases(text)
+            groups[Path(path).parts[0], path.endswith("_test.cc")][path] = conflicts.as_aliases(text)
     for group in groups.values():
-        units += unity.partition(group, -(-len(group) // SOURCES_PER_UNIT))
+        units += unity.partition(group, -(-len(group) // SOURCES_PER_UNIT), conflicts.conflict)
     return sorted(filter(None, units), key=len, reverse=True)
 
 

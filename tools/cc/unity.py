@@ -5,6 +5,7 @@ import argparse
 import functools
 import re
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 ANONYMOUS = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.MULTILINE | re.DOTALL)
@@ -20,26 +21,33 @@ def local_code(text: str) -> str:
     return "\n".join(ANONYMOUS.findall(text))
 
 
+def declared_names(code: str) -> set[str]:
+    """Returns the names that `code` declares at namespace scope."""
+    # Remove template arguments that contain parentheses, because the patterns would take those for a parameter list.
+    code = re.sub(r"<[^<>\n]*\([^<>\n]*>", "<>", code)
+    return set(TYPE.findall(code)) | set(FUNCTION_OR_VARIABLE.findall(code))
+
+
 @functools.cache
 def local_names(text: str) -> set[str]:
     """Returns the names that a source declares in its anonymous namespaces."""
-    # Remove template arguments that contain parentheses, because the patterns would take those for a parameter list.
-    blocks = re.sub(r"<[^<>\n]*\([^<>\n]*>", "<>", local_code(text))
-    return set(TYPE.findall(blocks)) | set(FUNCTION_OR_VARIABLE.findall(blocks))
+    return declared_names(local_code(text))
 
 
 def clashing_names(one: str, other: str) -> set[str]:
     """Returns the file-local names that two sources both declare. C++ allows an identical alias to be repeated."""
-    repeated = {name for name, _ in set(ALIAS.findall(one)) & set(ALIAS.findall(other))}
-    return (local_names(one) & local_names(other)) - repeated
+    shared = local_names(one) & local_names(other)
+    return shared and shared - {name for name, _ in set(ALIAS.findall(one)) & set(ALIAS.findall(other))}
 
 
-def partition(texts: dict[str, str], count: int) -> list[list[str]]:
-    """Distributes sources over parts so that no part declares a file-local name twice.
+def partition(texts: dict[str, str], count: int,
+              conflict: Callable[[str, str], bool] = lambda path, other: False) -> list[list[str]]:
+    """Distributes sources over parts so that no part declares a file-local name twice, or has two that `conflict`.
 
     Returns more than `count` parts if the names require it.
     """
-    clashes = {path: {other for other in texts if other != path and clashing_names(text, texts[other])}
+    clashes = {path: {other for other in texts
+                      if other != path and (clashing_names(text, texts[other]) or conflict(path, other))}
                for path, text in texts.items()}
     capacity = -(-len(texts) // count)
     parts: list[list[str]] = [[] for _ in range(count)]
