@@ -48,11 +48,19 @@ def read_header(path: str) -> tuple[frozenset[str], frozenset[str]]:
 
 
 @functools.cache
-def headers_of(path: str) -> frozenset[str]:
-    """Returns the repository's headers that a file includes, directly or not."""
+def direct_headers(path: str) -> frozenset[str]:
     included = re.findall(r'^#include "(.*)"', Path(path).read_text(encoding="utf-8"), re.MULTILINE)
-    direct = frozenset(found for name in included for found in (name, f"include/{name}") if Path(found).is_file())
-    return direct.union(*map(headers_of, direct))
+    return frozenset(found for name in included for found in (name, f"include/{name}") if Path(found).is_file())
+
+
+def headers_of(path: str) -> set[str]:
+    """Returns the repository's headers that a file includes, directly or not."""
+    headers: set[str] = set()
+    new = set(direct_headers(path))
+    while new:
+        headers |= new
+        new = {header for parent in new for header in direct_headers(parent)} - headers
+    return headers
 
 
 def visible_code(source: str) -> str:

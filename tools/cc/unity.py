@@ -37,7 +37,9 @@ def local_names(text: str) -> set[str]:
 def clashing_names(one: str, other: str) -> set[str]:
     """Returns the file-local names that two sources both declare. C++ allows an identical alias to be repeated."""
     shared = local_names(one) & local_names(other)
-    return shared and shared - {name for name, _ in set(ALIAS.findall(one)) & set(ALIAS.findall(other))}
+    if not shared:
+        return set()
+    return shared - {name for name, _ in set(ALIAS.findall(one)) & set(ALIAS.findall(other))}
 
 
 def partition(texts: dict[str, str], count: int,
