@@ -45,6 +45,18 @@ class StorageTest : public testing::Test {
     ADD_FAILURE() << "the disk never was full";
     return 0;
   }
+  // Returns the leader, and a stopped node that needs its snapshot. That has about 40 chunks of 500 bytes.
+  std::pair<uint32_t, uint32_t> SnapshotWithoutOneNode() {
+    core.snapshot_chunk_bytes = 500;
+    uint32_t leader = Start(3);
+    const uint32_t behind = Other(leader);
+    cluster->LosePower(behind);
+    leader = cluster->AwaitLeader();
+    for (int i = 0; i < 40; ++i) Put(leader, "k" + std::to_string(i) + "=" + std::string(500, 'x'));
+    cluster->driver(leader).TakeSnapshot();
+    cluster->clock().Advance(100'000);
+    return {leader, behind};
+  }
   void ExpectAllEqual() {
     ASSERT_TRUE(cluster->AwaitAllApplied());
     for (uint32_t number = 2; number <= 3; ++number) {
@@ -329,14 +341,7 @@ TEST_F(StorageTest, AFullDiskUnderASnapshotLosesNothing) {
 }
 
 TEST_F(StorageTest, AnInterruptedTransferGoesOnWhereItWas) {
-  core.snapshot_chunk_bytes = 500;
-  uint32_t leader = Start(3);
-  const uint32_t behind = Other(leader);
-  cluster->LosePower(behind);
-  leader = cluster->AwaitLeader();
-  for (int i = 0; i < 40; ++i) Put(leader, "k" + std::to_string(i) + "=" + std::string(500, 'x'));
-  cluster->driver(leader).TakeSnapshot();
-  cluster->clock().Advance(100'000);
+  const auto [leader, behind] = SnapshotWithoutOneNode();
   const uint64_t bytes = cluster->driver(leader).state().snapshot.bytes;
   const int chunks = static_cast<int>((bytes + 499) / 500);
   ASSERT_GT(chunks, 30);
@@ -358,14 +363,7 @@ TEST_F(StorageTest, AnInterruptedTransferGoesOnWhereItWas) {
 }
 
 TEST_F(StorageTest, RepeatedChunksDoNotPileUpBeforeASlowDisk) {
-  core.snapshot_chunk_bytes = 500;
-  uint32_t leader = Start(3);
-  const uint32_t behind = Other(leader);
-  cluster->LosePower(behind);
-  leader = cluster->AwaitLeader();
-  for (int i = 0; i < 40; ++i) Put(leader, "k" + std::to_string(i) + "=" + std::string(500, 'x'));
-  cluster->driver(leader).TakeSnapshot();
-  cluster->clock().Advance(100'000);
+  const auto [leader, behind] = SnapshotWithoutOneNode();
   const Snapshot snapshot = cluster->driver(leader).state().snapshot;
   const int64_t chunks = static_cast<int64_t>(snapshot.bytes / 500 + 1);
   const int64_t read_micros = cluster->options.heartbeat_micros * 9 / 2;
