@@ -178,6 +178,9 @@ void ElectionTimeout(Context& context, bool lags) {
   if (state.role == Role::kLeader) return;
   // The others have lost the same leader. If none of them can follow it, this node tries all the same, next time.
   const bool leaves_it = lags && state.leader != kNoNode;
+  // A learner that has begun to campaign goes on like a voter, because its pre-votes may take longer than a timeout.
+  const bool asks_again = state.role == Role::kPreCandidate && state.options.rules_revision != 0;
+  const bool is_eligible = MayCampaign(state) || asks_again;
   SetTimer(context, effect::Timer::kElection);
   state.vote_withheld = false;
   state.leader = kNoNode;
@@ -185,7 +188,7 @@ void ElectionTimeout(Context& context, bool lags) {
   RejectUnreachableReads(context);
   // A vote for itself would not become durable either.
   if (state.storage.waiting) state.storage.failing = true;
-  const bool may_campaign = !leaves_it && MayCampaign(state) && !Installing(state) && !state.storage.failing;
+  const bool may_campaign = !leaves_it && is_eligible && !Installing(state) && !state.storage.failing;
   if (state.storage.failing) RetryWrites(context);
   if (!may_campaign) {
     if (state.role != Role::kFollower) BecomeFollower(context, kNoNode, effect::Reason::kNone);

@@ -261,6 +261,32 @@ TEST(ElectionTest, ALearnerThatBlocksACandidateWinsWithoutItsOwnVoteAndHandsOver
   EXPECT_EQ(node.SentTo<TimeoutNow>(2).size(), 1u);
 }
 
+TEST(ElectionTest, ALearnerThatCampaignsAsksAgainAndCountsLatePreVotes) {
+  Node node = LearnerWithANewerLog();
+  node.Receive(2, 4, PreVoteFor(5, {2, 3}));
+  for (int timeouts = 0; timeouts < 10; ++timeouts) {
+    node.Take(input::ElectionTimeout{});
+    ASSERT_EQ(node.state.role, Role::kPreCandidate);
+    EXPECT_TRUE(node.Only<RequestVote>(3).pre_vote);
+  }
+  for (const uint32_t voter : {2, 3}) node.Receive(voter, 4, RequestVoteReply{5, true, true});
+  EXPECT_EQ(node.state.role, Role::kCandidate);
+}
+
+TEST(ElectionTest, ALearnerStopsCampaigningWhenItHearsOfALeaderOrALaterTerm) {
+  for (const bool has_leader : {true, false}) {
+    Node node = LearnerWithANewerLog();
+    node.Receive(2, 4, PreVoteFor(5, {2, 3}));
+    if (has_leader) {
+      node.Receive(4, 4, Heartbeat{1, 2});
+    } else {
+      node.Receive(3, 6, RequestVoteReply{5, true, false});
+    }
+    node.Take(input::ElectionTimeout{});
+    EXPECT_EQ(node.state.role, Role::kFollower);
+  }
+}
+
 TEST(ElectionTest, ALearnerCampaignsForNoOtherReason) {
   Node node = LearnerWithANewerLog();
   node.Receive(2, 4, PreVoteFor(5, {2, 4}));

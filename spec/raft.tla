@@ -645,7 +645,9 @@ ElectionTimeout(i, stalled, lags) ==
          retried == RetryWrites(n)
          follower == IF retried.role = "Follower" THEN retried ELSE BecomeFollower(retried, Nil)
          leavesIt == lags /\ node[i].leader # Nil
-     IN  Step(i, IF leavesIt \/ ~MayCampaign(n) THEN [follower EXCEPT !.forwarded = {}]
+         \* A learner that has begun to campaign goes on, because its pre-votes may take longer than a timeout.
+         asksAgain == n.role = "PreCandidate" /\ ~Installing(n) /\ ~n.failing
+     IN  Step(i, IF leavesIt \/ ~(MayCampaign(n) \/ asksAgain) THEN [follower EXCEPT !.forwarded = {}]
                  ELSE Campaign(n))
 
 \* A leader's heartbeat interval has passed. [Raft 5.2, Thesis 6.4]
@@ -1147,9 +1149,9 @@ CommittedConfigurationAt(k) ==
 \* The configurations that may govern index k: the last one committed up to it, and those that came after.
 Governing(k) ==
   {CommittedConfigurationAt(k)}
-    \cup UNION {{EntryAt(node[i], m).configuration :
-                   m \in {m \in Max(k, node[i].base.index) + 1..LastIndex(node[i]) :
-                            EntryAt(node[i], m).kind = "Configuration"}} : i \in Server}
+    \cup (UNION {{EntryAt(node[i], m).configuration :
+                    m \in {m \in Max(k, node[i].base.index) + 1..LastIndex(node[i]) :
+                             EntryAt(node[i], m).kind = "Configuration"}} : i \in Server})
     \cup {node[i].base.configuration : i \in {i \in Server : node[i].base.index > k}}
 
 \* What is committed is on the disks of a quorum, of the configuration that governs it or of one that came after.

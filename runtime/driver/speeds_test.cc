@@ -8,7 +8,6 @@
 
 #include "runtime/driver/handover.h"
 #include "runtime/driver/testing/memory_cluster.h"
-#include "runtime/driver/timeouts.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -362,28 +361,6 @@ TEST(SpeedsTest, ALeaderOnSlowDisksStepsDownSoonWhenItIsCutOff) {
   cluster.cut_off = {leader};
   cluster.clock().Advance(4 * kTimeoutMicros);
   EXPECT_NE(cluster.driver(leader).state().role, Role::kLeader);
-}
-
-TEST(SpeedsTest, ALearnerThatCampaignsWaitsForDistantVoters) {
-  constexpr int64_t kRoundTripMicros = 600'000;
-  MemoryClock clock;
-  const Latencies latencies(kTimeoutMicros);
-  const PeerActivity activity(clock, kTimeoutMicros);
-  Timeouts timeouts(kTimeoutMicros, kTimeoutMicros, latencies, activity);
-  Configuration configuration;
-  configuration.voters.insert({1, 0});
-  configuration.learners.insert({2, 0});
-  State state;
-  state.log = Log({}, {0, configuration});
-  state.role = Role::kPreCandidate;
-  const auto wait_of = [&](NodeId id) {
-    state.id = id;
-    int64_t micros = timeouts.BeginElectionTimer(kTimeoutMicros, state);
-    while (const int64_t delay = timeouts.ElectionDelay(state)) micros += delay;
-    return micros;
-  };
-  EXPECT_EQ(wait_of({1, 0}), kTimeoutMicros);
-  EXPECT_GT(wait_of({2, 0}), kTimeoutMicros + kRoundTripMicros);
 }
 
 class SuccessionTest : public testing::Test {

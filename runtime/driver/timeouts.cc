@@ -86,9 +86,6 @@ bool Timeouts::IsInHaste(const State& state) const {
 }
 
 int64_t Timeouts::ElectionTimeoutOf(const State& state) const {
-  // A voter asks again at each timeout, so late pre-votes still count. A learner that campaigns gives up instead.
-  if (state.role == Role::kPreCandidate && state.configuration().learners.contains(state.id))
-    return std::max(timeout_micros(), UntimedWait(floor_micros_));
   if (part_ != Part::kNone && state.leader == kNoNode) {
     // An election takes two writes in a row: the candidate's vote, and then a voter's.
     const int64_t estimate =

@@ -198,7 +198,8 @@ bool ElectionTimeout(Context& c, bool stalled, bool lags) {
   n.leader = kNoNode;
   n.transfer.reset();
   std::erase_if(n.confirmed, [&n](const ConfirmedRead& read) { return read.index > n.commit_index; });
-  if (leaves_it || !MayCampaign(n)) {
+  const bool asks_again = n.role == Role::kPreCandidate && !n.Installing() && !n.failing;
+  if (leaves_it || !(MayCampaign(n) || asks_again)) {
     RetryWrites(c);
     if (n.role != Role::kFollower) BecomeFollower(c, kNoNode);
     n.forwarded.clear();

@@ -112,7 +112,7 @@ Qed.
 
 #[export] Instance election_timeout_spec : Spec ElectionTimeout (forall c lags, Inv (view_of c) ->
   post (ElectionTimeout c lags) sound).
-Proof. start. run. Qed.
+Proof. start. run; apply (Inv_campaigner _ Hinv); cbn; intros ->; discriminate. Qed.
 
 #[export] Instance receive_timeout_now_spec : Spec ReceiveTimeoutNow (forall c, Inv (view_of c) ->
   post (ReceiveTimeoutNow c) sound).
