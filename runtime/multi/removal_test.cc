@@ -50,6 +50,27 @@ TEST_F(RemovalTest, AReplicaThatWasDownDuringItsRemovalIsDeletedOnItsReturn) {
   EXPECT_TRUE(HasNoFiles());
 }
 
+TEST_F(RemovalTest, AReplicaWhoseAdditionWasLostIsKeptAndCanBeAddedAgain) {
+  Start(4);
+  ASSERT_EQ(AddReplica(4, 1).status(), absl::OkStatus());
+  LosePower(2);
+  LosePower(3);
+  At(1).Find(1)->AddMember(Id(4), AddressOf(4), [](const Answer&) {});
+  ASSERT_TRUE(clock_.RunUntil([&] { return At(4).Find(1)->state().configuration().IsMember(Id(4)); }));
+  LosePower(1);
+  for (const uint32_t number : {2, 3, 5}) Start(number);
+  AwaitLeader(1);
+  // This change commits a later configuration that lacks the replica.
+  Join(5, 1);
+  clock_.Advance(10 * kSecond);
+  ASSERT_NE(At(4).Find(1), nullptr);
+  EXPECT_FALSE(At(4).status(1)->node.removed.ok());
+
+  At(LeaderOf(1)).Find(1)->AddMember(Id(4), AddressOf(4), [](const Answer&) {});
+  clock_.Advance(2 * kSecond);
+  EXPECT_EQ(At(4).status(1)->node.ready, absl::OkStatus());
+}
+
 TEST_F(RemovalTest, TheProgramCanKeepARemovedReplica) {
   options_.deletes_removed_replicas = false;
   Start(3);

@@ -14,6 +14,14 @@ absl::Status BeingCreatedError(GroupId group) {
   return absl::UnavailableError(absl::StrCat("the replica of group ", group, " is being created: try again soon"));
 }
 
+// Returns true if the entry that adds this replica may never have been committed. A later configuration then lacks the
+// replica although nobody has removed it, and whoever adds it may try again.
+bool MayNotHaveJoined(const State& state) {
+  const auto& [index, configuration] = state.log.configuration();
+  return index > state.commit_index && configuration.IsMember(state.id) &&
+         !state.log.ConfigurationAt(index - 1).configuration.IsMember(state.id);
+}
+
 }  // namespace
 
 void ReplicaTable::RemoveReplica(GroupId group, Removal removal, Completion done) {
@@ -79,7 +87,8 @@ void ReplicaTable::ReleaseId(GroupId group, Completion done) {
 void ReplicaTable::RemoveIfLeft(GroupId group) {
   scheduler().RunAfter(0, lifetime_.Guard([this, group] {
     Replica* const replica = Find(group);
-    if (replica != nullptr && !replica->group()->status().removed.ok()) BeginRemoval(*FindEntry(group));
+    if (replica == nullptr || replica->group()->status().removed.ok()) return;
+    if (!MayNotHaveJoined(replica->group()->state())) BeginRemoval(*FindEntry(group));
   }));
 }
 
