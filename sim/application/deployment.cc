@@ -193,7 +193,8 @@ class Simulation final : public Declaration {
     Await(stops);
     // Until the leases of dead processes have expired, their keys could satisfy a condition.
     StepUntil(world_.now + (has_leases_ ? kernel_.time_scale_micros() * 3 / 2 : 0));
-    for (const auto& condition : conditions_) Await(condition);
+    // A check that remembered its progress from an earlier quiet period would pass at once, so each period has a copy.
+    for (const auto& condition : conditions_) Await(Named(condition));
     Await(stops);  // The program or a check may have asked for another one.
     Await({"NoDeadlockProp", [this, now = world_.now] { return kernel_.CheckMutexWaits(now); }});
     Await({"NoCrashLoopProp", [this] { return CheckStaysUp(); }});
