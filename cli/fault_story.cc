@@ -25,6 +25,7 @@ constexpr size_t kRoundsMin = 10;
 // The simulator blames a process with these words (sim/application/deployment.cc).
 constexpr const char* kHangs = " was asked to stop";
 constexpr const char* kKeepsFailing = " keeps failing";
+constexpr const char* kLacksProgress = " seconds without faults: ";
 
 }  // namespace
 
@@ -36,6 +37,7 @@ void FaultStory::Take(const traces::proto::Record& record) {
   // What follows the healing mostly repeats itself.
   if (events_.size() == kStoryEventsMax) has_healed_ ? events_.pop_back() : events_.pop_front();
   const Activity& activity = record.activity();
+  const int64_t micros = traces::TimeMicros(record);
   const bool is_call = activity.kind() == Activity::KIND_CALL;
   Event event{.line = narrator_.Line(record),
               .lane = activity.lane(),
@@ -52,6 +54,11 @@ void FaultStory::Take(const traces::proto::Record& record) {
   } else if (const auto begun = open_calls_.extract(event.span)) {
     event.request_bytes = begun.mapped();
   }
+  // The beginning of a process's next cut says that its last one is over.
+  const bool follows_cut = !events_.empty() && events_.back().lane == event.lane && events_.back().is_cut() &&
+                           events_.back().words.ends_with(" over ") && micros == last_micros_;
+  if (follows_cut && event.is_cut()) events_.pop_back();
+  last_micros_ = micros;
   events_.push_back(std::move(event));
   if (activity.server() != 0) lanes_[activity.server()].insert(activity.lane());
 }
@@ -83,6 +90,7 @@ class FaultStory::Teller {
     MarkSubjects(lines_max * 2 / 3);
     MarkCulprits();
     MarkLastDeeds();
+    if (story_.evidence_.contains(kLacksProgress)) MarkLastRefusals(marked_ + lines_max / 4);
     for (size_t at = events_.size(); at-- > 0 && marked_ < lines_max;) {
       if (!events_[at].is_fault) continue;
       // Each round of a crash loop repeats the process's downtime and its cuts.
@@ -111,6 +119,11 @@ class FaultStory::Teller {
 
   static std::string_view RequestOf(const Event& event) {
     return std::string_view(event.words).substr(0, event.request_bytes);
+  }
+  static bool HasFailed(const Event& event) {
+    const std::string_view result =
+        std::string_view(event.words).substr(std::min(event.request_bytes, event.words.size()));
+    return result.starts_with("refused ") || result.starts_with("unknown ");
   }
   static std::string ShapeOf(const Event& event) {
     std::string shape = event.words;
@@ -141,10 +154,7 @@ class FaultStory::Teller {
   bool IsContext(size_t at) const {
     const Event& event = events_[at];
     if (cast_.empty()) return !IsInnerPoll(at);
-    const std::string_view result =
-        std::string_view(event.words).substr(std::min(event.request_bytes, event.words.size()));
-    const bool has_failed = result.starts_with("refused ") || result.starts_with("unknown ");
-    return (has_failed ? !IsInnerPoll(at) : !IsPoll(at)) && (event.is_shared || cast_.contains(event.lane));
+    return (HasFailed(event) ? !IsInnerPoll(at) : !IsPoll(at)) && (event.is_shared || cast_.contains(event.lane));
   }
   void Mark(size_t at) { marked_ += std::exchange(notes_[at].is_marked, true) ? 0 : 1; }
 
@@ -248,6 +258,15 @@ class FaultStory::Teller {
       --left;
     }
     MarkNeighbours(events_.size() - 1, -1, kEventsAfter);
+  }
+
+  // Marks each process's last failed call since the last fault. A process that is stuck may never touch what the
+  // violation names, so it need not be in the cast.
+  void MarkLastRefusals(size_t lines_max) {
+    std::set<std::string_view> lanes;
+    for (size_t at = events_.size(); at-- > 0 && !events_[at].is_fault && marked_ < lines_max;) {
+      if (HasFailed(events_[at]) && lanes.insert(events_[at].lane).second) Mark(at);
+    }
   }
 
   // Marks the nearest deeds of each lane, from `at` on in the direction `step`, that differ from each other.

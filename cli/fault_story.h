@@ -26,6 +26,8 @@ class FaultStory {
  private:
   class Teller;
   struct Event {
+    bool is_cut() const { return is_fault && words.starts_with(" cannot "); }
+
     std::string line;
     std::string lane;
     std::string words;         // These are the SpacedWords of the text, without the store's revision.
@@ -43,6 +45,7 @@ class FaultStory {
   std::map<uint64_t, size_t> open_calls_;            // Maps the span of each to its Event::request_bytes.
   std::map<uint32_t, std::set<std::string>> lanes_;  // Holds the processes on each computer.
   std::string evidence_;
+  int64_t last_micros_ = 0;  // The last of `events_` occurred at this time.
   bool has_healed_ = false;
 };
 

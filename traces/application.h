@@ -22,7 +22,8 @@ inline bool ConcernsApplication(const proto::Record& record) {
       std::to_array<std::string_view>({"delay", "split-read", "pause", "suspend", "crash", "crash-leader", "crash-all",
                                        "partition", "one-way", "partial", "isolate-leader"});
   if (record.has_fault()) return std::ranges::find(kHidden, record.fault().name()) == kHidden.end();
-  return record.has_activity() || record.has_healed();
+  // The simulator announces each disturbance of a calm run (sim/disturbances.cc).
+  return record.has_activity() || record.has_healed() || record.log().text().starts_with("a disturbance begins");
 }
 
 }  // namespace lockstep::traces

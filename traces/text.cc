@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <string_view>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -119,12 +120,32 @@ std::string CutText(const proto::Cut& cut) {
   return text;
 }
 
+// Returns the fault's value with its meaning, which depends on the kind of fault.
+std::string FaultValueText(const proto::Fault& fault) {
+  constexpr std::string_view kLasting[] = {"apply-stall", "delay", "disk-full", "disk-stall", "half-open", "pause",
+                                           "pause-within", "slow-apply", "slow-disk", "suspend", "write-reorder"};
+  const std::string& name = fault.name();
+  const int64_t value = fault.value();
+  const std::string time = absl::StrCat(static_cast<double>(value) / 1000, " ms");
+  if (fault.phase() == proto::PHASE_BEGIN || std::ranges::contains(kLasting, name)) return "for " + time;
+  if (name == "clock-jump") return "to an error of " + time;
+  if (name == "clock-drift") return absl::StrCat(value, " ppm");
+  if (name == "lose-unsynced") return absl::StrCat("writes lost: ", value);
+  if (name == "crash-at-cut") return absl::StrCat("after effect ", value);
+  if (name == "snapshot") return absl::StrCat("at index ", value);
+  if (name == "cancel") return absl::StrCat("request ", value);
+  if (name == "damaged-block") return absl::StrCat("at offset ", value);
+  if (name == "split-read") return absl::StrCat("of ", value, " bytes");
+  if (name == "membership") return absl::StrCat("members changed: ", value);
+  return absl::StrCat(value);
+}
+
 std::string FaultText(const proto::Fault& fault) {
   std::string text = absl::StrCat("FAULT ", fault.name());
   if (fault.phase() == proto::PHASE_BEGIN) text += " begins";
   if (fault.phase() == proto::PHASE_END) text += " ends";
   if (fault.peer().number() != 0) absl::StrAppend(&text, ", peer ", InWords(fault.peer()));
-  if (fault.value() != 0) absl::StrAppend(&text, ", ", fault.value());
+  if (fault.value() != 0) absl::StrAppend(&text, ", ", FaultValueText(fault));
   return text;
 }
 
@@ -199,7 +220,7 @@ std::string Happening(const proto::Record& record) {
     case proto::Record::kActivity:
       return absl::StrCat("[", record.activity().lane(), "] ", record.activity().text());
     case proto::Record::kHealed:
-      return "HEALED: from now on a majority works without faults";
+      return "HEALED: a majority gets no new fault, and those under way run out";
     case proto::Record::kEnd:
       return EndText(record.end());
     case proto::Record::kState:

@@ -133,6 +133,19 @@ TEST(Text, FaultsTellPhaseAndWhere) {
   EXPECT_THAT(Line(record), HasSubstr("FAULT partition begins, peer 1"));
 }
 
+TEST(Text, FaultsTellWhatTheirValuesMean) {
+  const auto line_of = [](const char* name, int64_t value) {
+    proto::Record record;
+    record.mutable_fault()->set_name(name);
+    record.mutable_fault()->set_value(value);
+    return Line(record);
+  };
+  EXPECT_THAT(line_of("pause", 1'500), EndsWith("FAULT pause, for 1.5 ms"));
+  EXPECT_THAT(line_of("clock-drift", -28'307), EndsWith("FAULT clock-drift, -28307 ppm"));
+  EXPECT_THAT(line_of("lose-unsynced", 2), EndsWith("FAULT lose-unsynced, writes lost: 2"));
+  EXPECT_THAT(line_of("of a later release", 2), EndsWith(", 2"));
+}
+
 TEST(Text, CutsTellWhichLinksAndWhichWay) {
   proto::Record record;
   const auto cut = [&record](uint32_t from, uint32_t to) {

@@ -1,6 +1,7 @@
 #include "server/embed/call_labels.h"
 
 #include <array>
+#include <ranges>
 #include <variant>
 #include <vector>
 
@@ -32,6 +33,8 @@ void AppendOperation(std::string* out, const Transaction::Op& op) {
 
 }  // namespace
 
+std::string Words(const Quoted& value) { return "'" + std::string(value.text) + "'"; }
+
 std::string Words(const KeyRange& keys) {
   if (keys.range_end().empty()) return keys.key();
   return keys == KeyRange::Prefix(keys.key()) ? keys.key() + "*" : keys.key() + ".." + keys.range_end();
@@ -56,11 +59,22 @@ std::string Words(const RangeOptions& options) {
 }
 
 std::string Words(const PutOptions& options) {
-  return options.lease == 0 ? "" : absl::StrCat("(lease ", absl::Hex(options.lease), ")");
+  return options.lease == 0 ? "" : absl::StrCat("(lease ", options.lease, ")");
 }
 
 std::string Words(const WatchOptions& options) {
   return options.start_revision == 0 ? "" : absl::StrCat("(from revision ", options.start_revision, ")");
+}
+
+std::string Words(const std::vector<Event>& events) {
+  constexpr size_t kNamedMax = 3;
+  std::vector<std::string> words;
+  for (const Event& event : events | std::views::take(kNamedMax)) {
+    const Record& record = event.record;
+    words.push_back(event.is_delete ? "deleted " + record.key : record.key + " = " + Abridged(record.value));
+  }
+  if (events.size() > kNamedMax) words.push_back(absl::StrCat(events.size() - kNamedMax, " more"));
+  return words.empty() ? "" : " (" + absl::StrJoin(words, ", ") + ")";
 }
 
 }  // namespace lockstep::kv::internal

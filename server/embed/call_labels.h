@@ -4,7 +4,9 @@
 
 #include <initializer_list>
 #include <string>
+#include <string_view>
 #include <type_traits>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "server/embed/simulator.h"
@@ -13,8 +15,16 @@
 
 namespace lockstep::kv::internal {
 
+// A label shows this text in quotes, so that an empty value, or one with spaces, is not mistaken.
+struct Quoted {
+  std::string_view text;
+};
+
+std::string Words(const Quoted& value);
 std::string Words(const KeyRange& keys);
 std::string Words(const Transaction& txn);
+// Returns the first few of `events` in parentheses after a space, or an empty string if there is none.
+std::string Words(const std::vector<Event>& events);
 // These return an empty string for the default options.
 std::string Words(const GetOptions& options);
 std::string Words(const RangeOptions& options);
@@ -46,9 +56,11 @@ std::string Summary(const Result<T>& result) {
     text = result->record ? "found '" + result->record->value + "'" : "missing";
   if constexpr (requires { result->succeeded; }) text = result->succeeded ? "succeeded" : "condition failed";
   if constexpr (requires { result->records; }) absl::StrAppend(&text, " keys=", result->records.size());
-  if constexpr (requires { result->events; }) absl::StrAppend(&text, " events=", result->events.size());
+  if constexpr (requires { result->events; })
+    absl::StrAppend(&text, " events=", result->events.size(), Words(result->events));
   if constexpr (requires { result->revision; }) absl::StrAppend(&text, " revision=", result->revision);
-  if constexpr (std::is_same_v<T, LeaseInfo>) absl::StrAppend(&text, " lease=", absl::Hex(result->id));
+  if constexpr (std::is_same_v<T, LeaseInfo>)
+    absl::StrAppend(&text, " lease=", result->id, " (", result->remaining_seconds, " s left)");
   return text;
 }
 

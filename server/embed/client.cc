@@ -14,6 +14,7 @@ using internal::CallTraits;
 using internal::ClientCore;
 using internal::Done;
 using internal::Label;
+using internal::Quoted;
 
 size_t BytesOf(const KeyRange& keys) { return keys.key().size() + keys.range_end().size(); }
 
@@ -80,7 +81,7 @@ Future<RangeResponse> Client::RangeAsync(KeyRange keys, RangeOptions options, Ti
 }
 
 Future<PutResponse> Client::PutAsync(std::string key, std::string value, PutOptions options, Timeout timeout) {
-  const CallTraits traits{key.size() + value.size(), Label("Put", key, value, options)};
+  const CallTraits traits{key.size() + value.size(), Label("Put", key, Quoted{value}, options)};
   return Dispatch<PutResponse>(*dispatcher_, timeout, traits, internal::Put,
                                PutOp{std::move(key), std::move(value), options});
 }
@@ -124,31 +125,27 @@ Future<LeaseInfo> Client::GrantLeaseAsync(std::chrono::seconds ttl, Timeout time
 Future<LeaseHandle> Client::KeepAliveAsync(LeaseId lease, Timeout timeout) {
   const auto state = std::make_shared<internal::LeaseState>(dispatcher_);
   state->id = lease;
-  return dispatcher_->Call<LeaseHandle>(timeout, {0, Label("KeepAlive", absl::Hex(lease))},
-                                        [state](ClientCore& core, int64_t deadline, Done<LeaseHandle> done) {
-                                          internal::KeepAlive(
-                                              core.caller, state->id, state->Events(), deadline,
-                                              [state, done](const Result<std::weak_ptr<internal::Activity>>& keeper) {
-                                                if (!keeper.ok()) return done(keeper.failure());
-                                                state->activity = *keeper;
-                                                done(LeaseHandle(state));
-                                              });
-                                        });
+  return dispatcher_->Call<LeaseHandle>(
+      timeout, {0, Label("KeepAlive", lease)}, [state](ClientCore& core, int64_t deadline, Done<LeaseHandle> done) {
+        internal::KeepAlive(core.caller, state->id, state->Events(), deadline,
+                            [state, done](const Result<std::weak_ptr<internal::Activity>>& keeper) {
+                              if (!keeper.ok()) return done(keeper.failure());
+                              state->activity = *keeper;
+                              done(LeaseHandle(state));
+                            });
+      });
 }
 
 Future<LeaseInfo> Client::RenewLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("RenewLease", absl::Hex(lease))}, internal::RenewLease,
-                             lease);
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("RenewLease", lease)}, internal::RenewLease, lease);
 }
 
 Future<LeaseInfo> Client::InspectLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("InspectLease", absl::Hex(lease))},
-                             internal::InspectLease, lease);
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("InspectLease", lease)}, internal::InspectLease, lease);
 }
 
 Future<Empty> Client::RevokeLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("RevokeLease", absl::Hex(lease))}, internal::RevokeLease,
-                         lease);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("RevokeLease", lease)}, internal::RevokeLease, lease);
 }
 
 // ---- Locks and elections.
@@ -202,16 +199,16 @@ Future<Member> Client::AddLearnerAsync(std::string peer_url, Timeout timeout) {
 }
 
 Future<Empty> Client::PromoteMemberAsync(uint64_t id, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("PromoteMember")}, internal::PromoteMember, id);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("PromoteMember", id)}, internal::PromoteMember, id);
 }
 
 Future<Empty> Client::UpdateMemberAsync(uint64_t id, std::string peer_url, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("UpdateMember")}, internal::UpdateMember, id,
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("UpdateMember", id)}, internal::UpdateMember, id,
                          std::move(peer_url));
 }
 
 Future<Empty> Client::RemoveMemberAsync(uint64_t id, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("RemoveMember")}, internal::RemoveMember, id);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("RemoveMember", id)}, internal::RemoveMember, id);
 }
 
 Future<BackupInfo> Client::BackupAsync(std::string path, Timeout timeout) {
@@ -223,7 +220,7 @@ Future<MemberStatus> Client::StatusAsync(Timeout timeout) {
 }
 
 Future<Empty> Client::TransferLeadershipAsync(uint64_t id, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("TransferLeadership")}, internal::TransferLeadership, id);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("TransferLeadership", id)}, internal::TransferLeadership, id);
 }
 
 Future<std::vector<Alarm>> Client::AlarmsAsync(Timeout timeout) {

@@ -349,7 +349,9 @@ void Http2Client::Session::OnClosed(const absl::Status& why) {
 }
 
 void Http2Client::Session::Close(const absl::Status& why) {
-  const RpcStatus status{RpcCode::kUnavailable, absl::StrCat(client_.address_, ": ", std::string(why.message()))};
+  const std::string where = client_.address_ + ": ";
+  const std::string reason(why.message());
+  const RpcStatus status{RpcCode::kUnavailable, reason.starts_with(where) ? reason : where + reason};
   connection_.reset();
   while (!active.empty()) active.begin()->second->Fail(status);
   auto& sessions = client_.sessions_;

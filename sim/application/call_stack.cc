@@ -95,7 +95,8 @@ std::string ShortFunctionName(const std::string& mangled) {
 }
 
 bool IsPlumbing(const std::string& name) {
-  return absl::StrContains(name, "lockstep::sim::app::") || name.starts_with("lockstep::sim::Fiber::");
+  return absl::StrContains(name, "lockstep::sim::app::") || absl::StrContains(name, "std::__invoke") ||
+         name.starts_with("lockstep::sim::Fiber::");
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ std::optional<std::chrono::seconds> LeaseWatch::OnApplied(std::string_view comma
   if (kvsm::proto::ExpireLeasesReply ended; answer.has_value() && kvsm::Parse(answer->body, ended)) {
     for (const int64_t lease : ended.lease_ids()) {
       if (expired_.insert(lease).second)
-        lanes_.Log({"the store"}, absl::StrCat("lease ", absl::Hex(lease), " expires", uses_[lease]));
+        lanes_.Log({"the store"}, absl::StrCat("lease ", lease, " expires", uses_[lease]));
     }
   }
   return std::nullopt;

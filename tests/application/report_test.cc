@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <fstream>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -125,6 +126,34 @@ TEST(ReportTest, LabelsShowStaleReadsWholeTransactionsExpiriesAndSides) {
         "expires; it was used for limit = '50'", "[a] cannot send to server-1", "[server-1] cannot hear a"}) {
     EXPECT_THAT(report, HasSubstr(text));
   }
+}
+
+TEST(ReportTest, LabelsShowValuesEventsAndLeasesAsTheProgramKnowsThem) {
+  const std::string report = ReportOn(WithClient([](Deployment& run, kv::Client& store) {
+    store.Put("empty", "").IgnoreError();
+    store.Put("key", "a b", {.lease = 12345}).IgnoreError();
+    store.Watch("empty", {.start_revision = 1}).value().Next(1s).IgnoreError();
+    store.GrantLease(20s).IgnoreError();
+    store.RemoveMember(77).IgnoreError();
+    run.Fail("Planted", "");
+  }));
+  for (const char* text : {"Put empty '': ok", "Put key 'a b' (lease 12345): refused", "events=1 (empty = '')",
+                           " (20 s left)", "RemoveMember 77: refused"}) {
+    EXPECT_THAT(report, HasSubstr(text));
+  }
+}
+
+TEST(ReportTest, AFailureOfProgressShowsTheRefusalOfAProcessThatItDoesNotName) {
+  const auto deploy = [](Deployment& run) {
+    WithClient([](auto&, kv::Client& store) {
+      for (;; self::Sleep(500ms)) store.Get("other", {.revision = 1000}).IgnoreError();
+    })(run);
+    run.AddClient("writer", [](const auto& options) {
+      return kv::Client::Connect(options).value()->Put("job/7", "new").ok() ? 0 : 1;
+    });
+    run.Eventually("Done", [] { return Require(false, "job/7 is not done"); });
+  };
+  EXPECT_THAT(ReportOn(deploy), testing::AllOf(HasSubstr("Put job/7"), HasSubstr("future revision")));
 }
 
 // A service registers once, beside a process that fills the end of the run with calls.
@@ -314,6 +343,25 @@ TEST(ReportTest, ACrashLoopIsToldWithItsFirstAndLastReason) {
   EXPECT_THAT(ReportOn(deploy),
               testing::AllOf(HasSubstr("FAILED: NoCrashLoopProp"), ContainsRegex("unreadable .1 of .*unreadable"),
                              testing::Not(ContainsRegex("user. Send|the process ended"))));
+}
+
+// The worker stops for good once the check has passed, which only a second quiet period can show.
+TEST(ReportTest, ACheckRemembersNothingFromAnEarlierQuietPeriod) {
+  const auto deploy = [](Deployment& run) {
+    int& rounds = run.Make<int>(0);
+    bool& has_passed = run.Make<bool>(false);
+    run.AddProcess("worker", [&] {
+      while (!self::WaitForStop(100ms)) rounds += has_passed ? 0 : 1;
+      return 1;
+    });
+    run.Eventually("Works", [&, first = std::optional<int>()]() mutable {
+      if (!first.has_value()) first = rounds;
+      has_passed = has_passed || rounds > *first;
+      return Require(rounds > *first, "the worker stands still");
+    });
+  };
+  EXPECT_THAT(Fuzz(deploy, {.seeds = 40, .jobs = 1, .output = testing::TempDir()}).failure,
+              testing::AllOf(HasSubstr("FAILED: Works"), HasSubstr("a disturbance begins")));
 }
 
 TEST(ReportTest, AQuietPeriodCountsAlthoughTheProgramHasSeenTheEndOfTheFaults) {

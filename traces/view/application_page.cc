@@ -68,7 +68,7 @@ absl::StatusOr<std::string> ApplicationPage(const std::string& path, const std::
     if (record.has_header() && !IsOfApplication(record.header())) return std::string();
     if (record.end().has_violation()) run.violation = record.end().violation();
     members.Take(record);
-    if (!ConcernsApplication(record)) continue;
+    if (!ConcernsApplication(record) || record.has_log()) continue;  // The simulator's own lines have no lane.
     if (run.rows.size() == kKeptRowsMax) run.rows.erase(run.rows.begin(), run.rows.begin() + kKeptRowsMax / 2);
     run.rows.push_back(RowOf(record));
     ++count;
