@@ -363,13 +363,14 @@ void WatchService::Session::SetNotify() {
 
 // Tells those watches from `first` on that have been silent.
 void WatchService::Session::Notify(int64_t first) {
-  const bool up_to_date = hub_.told() == now() && ending_ == 0;
+  // A busy hub is often a few revisions behind, which must not cost the watches a whole interval.
+  if (hub_.told() != now() || ending_ != 0) return notify_.Set(kProgressRetryMicros, [this, first] { Notify(first); });
   uint64_t left = context_.options.Threshold(kWatchesAtOnce);
   for (auto at = watches_.lower_bound(first); at != watches_.end(); ++at) {
     auto& [id, watching] = *at;
     if (left-- == 0) return notify_.Set(0, [this, next = id] { Notify(next); });
     const bool silent = !std::exchange(watching.told_since, false);
-    if (!watching.progress_notify || !silent || !up_to_date || watching.watch->is_behind()) continue;
+    if (!watching.progress_notify || !silent || watching.watch->is_behind()) continue;
     if (watching.watch->wish().first > hub_.told()) continue;
     WatchResponse response;
     response.set_watch_id(id);

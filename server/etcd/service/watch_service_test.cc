@@ -5,6 +5,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/watch.pb.h"
 #include "kvsm/cache_misses.h"
+#include "kvsm/command.h"
 #include "kvsm/memory/memory_engine.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
@@ -309,6 +310,29 @@ TEST_F(WatchServiceTest, ProgressIsAPromise) {
   ASSERT_TRUE(cluster->Next(*stream, &response, 6'000'000));
   EXPECT_EQ(response.watch_id(), 0);
   EXPECT_EQ(response.events_size(), 0);
+  EXPECT_EQ(response.header().revision(), 3);
+}
+
+TEST_F(WatchServiceTest, ANotificationThatFindsTheHubBehindFollowsOnceItHasCaughtUp) {
+  Begin();
+  const auto stream = Stream(leader);
+  WatchCreateRequest create;
+  create.set_key("idle");
+  create.set_progress_notify(true);
+  Write(*stream, create);
+  WatchResponse response;
+  ASSERT_TRUE(cluster->Next(*stream, &response));  // Created.
+  cluster->clock().Advance(4'999'000);
+  // The hub hears of this write only with the next one, so it is behind when the notification is due.
+  etcdserverpb::PutRequest put;
+  put.set_key("a");
+  std::string body = put.SerializeAsString(), reply;
+  kvsm::CommandKind kind = kvsm::CommandKind::kPut;
+  kvsm::AddAsker(kvsm::Asker::Member(), kind, body);
+  cluster->mutable_keys(leader).Apply(kvsm::EncodeCommand(kind, 0, body), reply);
+  ASSERT_FALSE(cluster->Next(*stream, &response, 5'000));
+  Put("a", "2");
+  ASSERT_TRUE(cluster->Next(*stream, &response, 1'000'000));
   EXPECT_EQ(response.header().revision(), 3);
 }
 
