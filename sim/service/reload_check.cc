@@ -125,7 +125,9 @@ class ReloadCheck {
   }
 
   std::string Apply(const std::string& command) {
-    ++applied_;
+    // A run that draws nothing for long is taken to hang (cli/hang_guard.h), and a long log can take minutes.
+    constexpr size_t kCommandsPerSeed = 1000;
+    if (++applied_ % kCommandsPerSeed == 0) choices_ = Choices::Seeded(world_.choices.Bits());
     command_ = command;
     std::string expected, reply;
     store_->work().SetThresholdDivisor(threshold_divisor_);
