@@ -147,6 +147,42 @@ TEST_F(IdentityTest, NewWritesDoNotHideThatACopyOfASoleVoterIsOlder) {
   }
 }
 
+TEST_F(IdentityTest, ACopyOfARemovedSoleVoterStopsAlthoughItsSuccessorHasNotStoredItsPosition) {
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  Start(5);
+  ASSERT_EQ(Add(4, 5, AddressOf(5)), absl::OkStatus());
+  clock_.Advance(3 * kSecond);
+  const MemoryDisk older = disks_[4].Durable();
+  const std::string roster(disks_[5].Content("testimonies"));
+  ASSERT_EQ(Await([&](const AnswerDone& done) { At(4).Promote(Id(5), done); }), absl::OkStatus());
+  ASSERT_EQ(Await([&](const AnswerDone& done) { At(4).Remove(Id(4), done); }), absl::OkStatus());
+  clock_.Advance(5 * kSecond);
+  ASSERT_EQ(Propose(5, "paid=yes").status, absl::OkStatus());
+  // After twenty writes the copy has the longer log, and only the terms show that it is older.
+  for (const int lonely_writes : {0, 20}) {
+    LosePower(4);
+    LosePower(5);
+    disks_[4] = older.Clone();
+    disks_[5].SetContent("testimonies", roster);
+    if (lonely_writes != 0) {
+      Start(4);
+      clock_.Advance(3 * kSecond);
+      for (int i = 0; i < lonely_writes; ++i) ASSERT_EQ(Put(4), absl::OkStatus());
+      LosePower(4);
+    }
+    Start(5);
+    clock_.Advance(3 * kSecond);
+    const Term term = At(5).state().current_term;
+    Start(4);
+    clock_.Advance(10 * kSecond);
+    ExpectStopped(4, "they make this node the only voter");
+    ASSERT_EQ(ProcessOf(5).stopped, absl::OkStatus());
+    EXPECT_EQ(At(5).state().current_term, term);
+    EXPECT_EQ(Read(5, "paid").reply, "yes");
+  }
+}
+
 TEST_F(IdentityTest, ASoleVoterNoticesAnOlderLogBesideItsNewestRoster) {
   StartSoleFounder();
   clock_.Advance(3 * kSecond);

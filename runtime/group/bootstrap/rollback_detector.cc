@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "runtime/group/sole_voter.h"
 #include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime {
@@ -55,6 +56,23 @@ absl::Status OlderLogError(Index last, Index committed) {
       " was committed. Restore the newest files, or remove this member from the cluster and add it again. If it is the "
       "only member and you accept the loss of writes, delete '",
       kName, "' and 'refused'"));
+}
+
+// Returns DataLoss if the group has elected a leader or committed an entry without its only voter, which it cannot do.
+// This needs only the log of `source`, which may have lost power before it stored the voter's last position.
+absl::Status CheckSoleVoter(const State& state, const roster::Roster& mine, NodeId source,
+                            const roster::Roster& theirs) {
+  // A node that may belong to another group, or that the group has removed, must not be able to stop this one.
+  const bool is_member = mine.group != 0 && mine.group == theirs.group && state.configuration().IsMember(source);
+  if (!IsSoleVoter(state) || !is_member) return absl::OkStatus();
+  const AcknowledgedPosition shown = theirs.Find(source).seen;
+  const bool has_later_leader = shown.index != 0 && shown.term > state.current_term;
+  if (!has_later_leader && shown.committed <= state.log.last_index()) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      "these files are an older copy: they make this node the only voter, in term ", state.current_term,
+      " and up to entry ", state.log.last_index(), ", but node ", ToString(source), " has reached entry ",
+      std::max(shown.index, shown.committed), " in term ", shown.term,
+      ". Restore the newest files, or delete these if this member has been removed"));
 }
 
 }  // namespace
@@ -429,6 +447,7 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   const roster::Extent now = ExtentOf(state);
   const roster::Extent before = contact.was_admitted ? now : at_start_.value_or(now);
   absl::Status verdict = roster::Compare(state.id, roster_, before, now, source, theirs);
+  if (verdict.ok()) verdict = CheckSoleVoter(state, roster_, source, theirs);
   if (absl::IsDataLoss(verdict) && may_vote_twice_) verdict = absl::OkStatus();
   contact.needs_answer = absl::IsUnavailable(verdict);
   contact.is_admitted = verdict.ok();
