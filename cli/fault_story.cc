@@ -25,7 +25,6 @@ constexpr size_t kRoundsMin = 10;
 // The simulator blames a process with these words (sim/application/deployment.cc).
 constexpr const char* kHangs = " was asked to stop";
 constexpr const char* kKeepsFailing = " keeps failing";
-constexpr const char* kLacksProgress = " seconds without faults: ";
 
 }  // namespace
 
@@ -90,7 +89,7 @@ class FaultStory::Teller {
     MarkSubjects(lines_max * 2 / 3);
     MarkCulprits();
     MarkLastDeeds();
-    if (story_.evidence_.contains(kLacksProgress)) MarkLastRefusals(marked_ + lines_max / 4);
+    if (story_.evidence_.contains(traces::kLacksProgress)) MarkLastRefusals(marked_ + lines_max / 4);
     for (size_t at = events_.size(); at-- > 0 && marked_ < lines_max;) {
       if (!events_[at].is_fault) continue;
       // Each round of a crash loop repeats the process's downtime and its cuts.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
+#include "traces/application.h"
 
 namespace lockstep::cli {
 
@@ -24,8 +25,8 @@ std::vector<Subject> SubjectsOf(std::string_view evidence, const std::function<b
   constexpr size_t kPlainBytesMin = 3;
   constexpr std::string_view kProse = " the and not for then else with from was has ";
   // The simulator's own words around a failure of progress name nothing.
-  constexpr std::string_view kPreamble = " seconds without faults: ";
-  if (const size_t at = evidence.find(kPreamble); at != evidence.npos) evidence.remove_prefix(at + kPreamble.size());
+  if (const size_t at = evidence.find(traces::kLacksProgress); at != evidence.npos)
+    evidence.remove_prefix(at + traces::kLacksProgress.size());
   if (const size_t at = evidence.find(" waits in "); at != evidence.npos)
     evidence = evidence.substr(0, evidence.rfind(';', at));
   std::vector<std::string> tokens = absl::StrSplit(std::string(evidence), absl::ByAnyChar(" ,;="), absl::SkipEmpty());

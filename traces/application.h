@@ -10,6 +10,11 @@
 
 namespace lockstep::traces {
 
+// The evidence of a program's failure of progress has these words after its duration (sim/application/deployment.cc).
+inline constexpr std::string_view kLacksProgress = " seconds without faults: ";
+// A log line that begins with these words announces a disturbance of a calm run (sim/disturbances.cc).
+inline constexpr std::string_view kDisturbanceBegins = "a disturbance begins";
+
 inline bool IsOfApplication(const proto::Header& header) {
   return std::ranges::any_of(header.scenario().fields(), [](const proto::ScenarioField& field) {
     return field.name() == "application_stack" && field.value() != 0;
@@ -22,8 +27,7 @@ inline bool ConcernsApplication(const proto::Record& record) {
       std::to_array<std::string_view>({"delay", "split-read", "pause", "suspend", "crash", "crash-leader", "crash-all",
                                        "partition", "one-way", "partial", "isolate-leader"});
   if (record.has_fault()) return std::ranges::find(kHidden, record.fault().name()) == kHidden.end();
-  // The simulator announces each disturbance of a calm run (sim/disturbances.cc).
-  return record.has_activity() || record.has_healed() || record.log().text().starts_with("a disturbance begins");
+  return record.has_activity() || record.has_healed() || record.log().text().starts_with(kDisturbanceBegins);
 }
 
 }  // namespace lockstep::traces

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "traces/application.h"
 
 namespace lockstep::traces::view {
 namespace {
@@ -45,8 +45,7 @@ class ApplicationTeller {
 
   Story Tell(std::vector<Sentence> given) {
     const proto::Violation& violation = run_.violation;
-    // The simulator words all failures of progress alike.
-    const bool is_of_progress = absl::StrContains(violation.evidence(), " seconds without faults: ") ||
+    const bool is_of_progress = violation.evidence().contains(kLacksProgress) ||
                                 violation.property() == "NoDeadlockProp" || violation.property() == "RecoversUnderLoad";
     ChooseCast(is_of_progress);
     for (const std::string& lane : cast_) TellLane(lane);

@@ -4,6 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "traces/application.h"
 #include "traces/view/storyteller.h"
 
 namespace lockstep::traces::view {
@@ -28,7 +29,7 @@ void Storyteller::TellCluster() {
   for (int event = end_; event >= 0; --event) {
     const uint32_t node = columns_.events.node[event];
     const std::string& text = columns_.events.text[event];
-    const bool disturbs = KindAt(event) == EventKind::kLog && text.starts_with("a disturbance begins");
+    const bool disturbs = KindAt(event) == EventKind::kLog && text.starts_with(kDisturbanceBegins);
     if (disturbs || KindAt(event) == EventKind::kHealed) {
       if (std::exchange(has_phase, true)) continue;
       begin_ = std::min(begin_, event);
