@@ -159,7 +159,7 @@ TEST_F(IdentityTest, ACopyOfARemovedSoleVoterStopsAlthoughItsSuccessorHasNotStor
   ASSERT_EQ(Await([&](const AnswerDone& done) { At(4).Remove(Id(4), done); }), absl::OkStatus());
   clock_.Advance(5 * kSecond);
   ASSERT_EQ(Propose(5, "paid=yes").status, absl::OkStatus());
-  // After twenty writes the copy has the longer log, and only the terms show that it is older.
+  // After twenty writes the copy has the longer log.
   for (const int lonely_writes : {0, 20}) {
     LosePower(4);
     LosePower(5);
@@ -176,11 +176,67 @@ TEST_F(IdentityTest, ACopyOfARemovedSoleVoterStopsAlthoughItsSuccessorHasNotStor
     const Term term = At(5).state().current_term;
     Start(4);
     clock_.Advance(10 * kSecond);
-    ExpectStopped(4, "they make this node the only voter");
+    ExpectStopped(4, "older copy of a removed member");
     ASSERT_EQ(ProcessOf(5).stopped, absl::OkStatus());
     EXPECT_EQ(At(5).state().current_term, term);
     EXPECT_EQ(Read(5, "paid").reply, "yes");
   }
+}
+
+TEST_F(IdentityTest, ALearnerThatHasFollowedACopyOfARemovedSoleVoterDoesNotStopItsSuccessor) {
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  Start(6);
+  ASSERT_EQ(Add(4, 6, AddressOf(6)), absl::OkStatus());
+  clock_.Advance(3 * kSecond);
+  LosePower(6);
+  const MemoryDisk older = disks_[4].Durable();
+  Join(4, 5);
+  ASSERT_EQ(Await([&](const AnswerDone& done) { At(4).Remove(Id(4), done); }), absl::OkStatus());
+  clock_.Advance(5 * kSecond);
+  ASSERT_EQ(Propose(5, "paid=yes").status, absl::OkStatus());
+  LosePower(4);
+  LosePower(5);
+  disks_[4] = older.Clone();
+  Start(4);
+  Start(6);
+  clock_.Advance(3 * kSecond);
+  for (int i = 0; i < 20; ++i) ASSERT_EQ(Put(4), absl::OkStatus());
+  clock_.Advance(kSecond);
+  LosePower(4);
+  Start(5);
+  clock_.Advance(10 * kSecond);
+  ASSERT_EQ(ProcessOf(5).stopped, absl::OkStatus());
+  EXPECT_EQ(Read(5, "paid").reply, "yes");
+}
+
+TEST_F(IdentityTest, ARemovalThatWasNeverCommittedDoesNotStopASoleVoter) {
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(2 * kSecond);
+  LosePower(2);
+  LosePower(3);
+  const auto ignore = [](const Answer&) {};
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(At(1).Propose(SharedBytes("lost=yes"), ignore).ok());
+  clock_.Advance(kSecond / 10);
+  ASSERT_TRUE(At(1).ChangeConfiguration({{{ChangeKind::kRemove, Id(3)}}, Transition::kAuto, {}}, ignore).ok());
+  clock_.Advance(kSecond / 10);
+  const ConfigurationEntry uncommitted = At(1).state().log.configuration();
+  ASSERT_FALSE(uncommitted.configuration.IsMember(Id(3)));
+  LosePower(1);
+  Start(2);
+  Start(3);
+  clock_.Advance(5 * kSecond);
+  const ConfigurationChange demotion{
+      {{ChangeKind::kAddLearner, Id(1)}, {ChangeKind::kAddLearner, Id(2)}}, Transition::kAuto, {}};
+  ASSERT_TRUE(At(At(3).state().leader.number).ChangeConfiguration(demotion, ignore).ok());
+  clock_.Advance(5 * kSecond);
+  ASSERT_EQ(At(3).state().configuration().voters.size(), 1U);
+  ASSERT_LT(At(3).state().log.configuration().index, uncommitted.index);
+  Start(1);
+  clock_.Advance(5 * kSecond);
+  ASSERT_EQ(ProcessOf(3).stopped, absl::OkStatus());
+  EXPECT_EQ(At(1).state().configuration(), At(3).state().configuration());
 }
 
 TEST_F(IdentityTest, ASoleVoterNoticesAnOlderLogBesideItsNewestRoster) {

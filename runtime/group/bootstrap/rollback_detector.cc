@@ -6,7 +6,9 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "core/check.h"
 #include "runtime/group/sole_voter.h"
 #include "runtime/machine/epoch.h"
@@ -38,6 +40,10 @@ constexpr std::string_view kPositionRequestToEarlierRelease = "?\n";
 // The payload is the sender's standing. It precedes each roster until the sender has taken part. The prefix makes
 // releases without a census ignore it.
 constexpr std::string_view kStanding = "?\nstanding, format 1: ";
+// The sender is a voter of a configuration that lacks the receiver. The payload is the group's identity, the index of
+// that configuration, and the term of the sender's last entry. Unlike a position, it comes from the sender's log, and
+// so survives every loss of power. The prefix makes earlier releases ignore it.
+constexpr std::string_view kAbsence = "?\nabsence, format 1: ";
 
 roster::Extent ExtentOf(const State& state) { return {state.current_term, state.log.last_index()}; }
 
@@ -58,21 +64,26 @@ absl::Status OlderLogError(Index last, Index committed) {
       kName, "' and 'refused'"));
 }
 
-// Returns DataLoss if the group has elected a leader or committed an entry without its only voter, which it cannot do.
-// This needs only the log of `source`, which may have lost power before it stored the voter's last position.
-absl::Status CheckSoleVoter(const State& state, const roster::Roster& mine, NodeId source,
-                            const roster::Roster& theirs) {
-  // A node that may belong to another group, or that the group has removed, must not be able to stop this one.
-  const bool is_member = mine.group != 0 && mine.group == theirs.group && state.configuration().IsMember(source);
-  if (!IsSoleVoter(state) || !is_member) return absl::OkStatus();
-  const AcknowledgedPosition shown = theirs.Find(source).seen;
-  const bool has_later_leader = shown.index != 0 && shown.term > state.current_term;
-  if (!has_later_leader && shown.committed <= state.log.last_index()) return absl::OkStatus();
+// Returns DataLoss if `absence`, the payload of a kAbsence from `source`, proves that a sole voter is an older copy.
+// A sole voter stores every entry before it is committed, so it cannot miss the change that begins its removal. Later
+// terms or entries prove nothing, because a learner may have them from an older copy of a former sole voter.
+absl::Status CheckAbsence(const State& state, uint64_t group, NodeId source, std::string_view absence) {
+  if (!IsSoleVoter(state) || !state.configuration().IsMember(source)) return absl::OkStatus();
+  const std::vector<std::string> words = absl::StrSplit(std::string(absence), ' ');
+  uint64_t their_group = 0;
+  Index index = 0;
+  Term last_term = 0;
+  if (words.size() != 3 || !absl::SimpleAtoi(words[0], &their_group) || !absl::SimpleAtoi(words[1], &index) ||
+      !absl::SimpleAtoi(words[2], &last_term)) {
+    return absl::InvalidArgumentError(absl::StrCat("the handshake of node ", ToString(source), " is malformed"));
+  }
+  const Index own = state.log.configuration().index;
+  // A deposed leader may have any configuration at any index, but only in an earlier term than this node's.
+  const bool is_later = index > own && last_term >= state.log.TermAt(std::max(own, state.log.base_index()));
+  if (group == 0 || group != their_group || !is_later) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(
-      "these files are an older copy: they make this node the only voter, in term ", state.current_term,
-      " and up to entry ", state.log.last_index(), ", but node ", ToString(source), " has reached entry ",
-      std::max(shown.index, shown.committed), " in term ", shown.term,
-      ". Restore the newest files, or delete these if this member has been removed"));
+      "these files are an older copy of a removed member: they make it the only voter, but node ", ToString(source),
+      " is a voter of the later configuration at index ", index, ", which lacks it. Do not start this member again"));
 }
 
 }  // namespace
@@ -371,6 +382,10 @@ void RollbackDetector::Greet(NodeId dest, bool asks) {
   const State& state = host_.state();
   Contact& contact = contacts_[dest];
   contact.was_asked = contact.was_asked || asks;
+  if (const auto& [index, members] = state.log.configuration(); members.IsVoter(state.id) && !members.IsMember(dest)) {
+    host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
+                         absl::StrCat(std::string(kAbsence), roster_.group, " ", index, " ", state.log.last_term()));
+  }
   if (takes_census_ && !HasTakenPart()) {
     host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
                          std::string(kStanding) + census::Encode(OwnStanding()));
@@ -402,6 +417,13 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
     if (auto told = census::Decode(bytes.substr(kStanding.size())); told.ok())
       contacts_[source].announced = *std::move(told);
     return;
+  }
+  if (bytes.starts_with(kAbsence)) {
+    const absl::Status verdict = CheckAbsence(host_.state(), roster_.group, source, bytes.substr(kAbsence.size()));
+    if (absl::IsInvalidArgument(verdict)) callbacks_.news(verdict);
+    if (!absl::IsDataLoss(verdict) || refused_ || may_vote_twice_) return;
+    SayRefused(source);
+    return Refuse(verdict);
   }
   if (bytes.empty() || refused_ || is_inheriting_ || bytes.starts_with(kPositionRequestToEarlierRelease)) return;
   if (bytes == kSuperseded && callbacks_.superseded != nullptr) return callbacks_.superseded(source);
@@ -447,7 +469,6 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   const roster::Extent now = ExtentOf(state);
   const roster::Extent before = contact.was_admitted ? now : at_start_.value_or(now);
   absl::Status verdict = roster::Compare(state.id, roster_, before, now, source, theirs);
-  if (verdict.ok()) verdict = CheckSoleVoter(state, roster_, source, theirs);
   if (absl::IsDataLoss(verdict) && may_vote_twice_) verdict = absl::OkStatus();
   contact.needs_answer = absl::IsUnavailable(verdict);
   contact.is_admitted = verdict.ok();
