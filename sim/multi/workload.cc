@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/limits/admission_queue.h"
 #include "sim/multi/machines.h"
@@ -137,11 +138,19 @@ void Workload::DeleteObject(GroupRecord& group, uint32_t key, Done done) {
 
 void Workload::WriteUnread(GroupRecord& group, size_t program, Done done) {
   const std::string request = "burst=" + EncodeRegisterValue(++last_value_, group.id, 0);
-  const auto check = [this, &group, request, done = std::move(done)](const lockstep::Answer& answer) {
+  const std::string call = absl::StrCat("program ", program, " proposes '", request, "'");
+  context_.Log(0, absl::StrCat("group ", group.id, ": ", call));
+  const auto check = [this, &group, request, call, begun = world_.now,
+                      done = std::move(done)](const lockstep::Answer& answer) {
     if (world_.over) return;
+    context_.Log(0, absl::StrCat("group ", group.id, ": ", call, ": ", answer.done() ? "done" : answer.why.ToString()));
     const auto is_this = [&request](const auto& entry) { return entry.second == request; };
     if (answer.done() && std::ranges::none_of(group.executed, is_this)) {
-      context_.Fail("Linearizability", group, kNoNode, "a write was acknowledged, but not executed: " + request);
+      context_.Fail("Linearizability", group, kNoNode,
+                    absl::StrCat(call, " at ", begun / 1000, " ms\nexpected: an entry that executes it, or a failure",
+                                 "\nactual:   success with the reply '", absl::CHexEscape(answer.reply),
+                                 "', but no replica has executed it. The trace calls the serving replicas group ",
+                                 group.checks().id));
     }
     done(answer.done());
   };

@@ -21,6 +21,13 @@ constexpr char kExtraName[] = "extra";
 
 constexpr int64_t kReusedLease = -2;
 
+// Returns `request` as text, without the unknown fields that make it unique.
+template <typename Request>
+std::string WithoutMarks(Request request) {
+  request.DiscardUnknownFields();
+  return request.ShortDebugString();
+}
+
 }  // namespace
 
 // The keys are those that only the judge follows. The mark tells equal requests apart in the log.
@@ -46,10 +53,10 @@ void GeneratedClients::CheckError(const Asked& asked, bool is_guest, const Reque
   const bool is_called_malformed = error == Error::kEmptyKey || error == Error::kDuplicateKey ||
                                    error == Error::kValueProvided || error == Error::kLeaseProvided;
   if (IsWellFormed(request) ? is_called_malformed : outcome.end == CallEnd::kOk) {
-    judge_.Fail("ValidationProp", absl::StrCat("{", request.ShortDebugString(), "} ends with '", outcome.text, "'"));
+    judge_.Fail("ValidationProp", absl::StrCat("{", WithoutMarks(request), "} ends with '", outcome.text, "'"));
   }
   if (error == Error::kPermissionDenied && !is_guest)
-    judge_.Fail("AccessProp", "root is denied " + request.ShortDebugString());
+    judge_.Fail("AccessProp", "root is denied " + WithoutMarks(request));
   if constexpr (std::is_same_v<Request, etcdserverpb::RangeRequest>) {
     if (error == Error::kCompacted || error == Error::kFutureRev) judge_.ReadFailed(asked, request, error);
     if (error == Error::kPermissionDenied)
@@ -60,7 +67,7 @@ void GeneratedClients::CheckError(const Asked& asked, bool is_guest, const Reque
 template <typename Response, typename Request>
 void GeneratedClients::Send(uint32_t number, bool is_guest, OperationKind kind, const char* method,
                             const Request& request, const std::function<void(const Asked&, const Response&)>& check) {
-  calls_.Open(number, kind, absl::StrCat(is_guest ? "guest: " : "", method, " ", request.ShortDebugString()));
+  calls_.Open(number, kind, absl::StrCat(is_guest ? "guest: " : "", method, " ", WithoutMarks(request)));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString(), /*own=*/kind == OperationKind::kWrite);
   const auto told = [=, this](const CallOutcome& outcome) {
@@ -97,8 +104,8 @@ void GeneratedClients::CheckReads(const Asked& asked, bool is_guest, int64_t rev
     if (is_guest) judge_.ShownTo(kGuestUser, asked, /*fresh=*/false, compare.key(), compare.range_end(), revision);
   }
   if (response.succeeded() != judge_.ledger().Compares(request, revision)) {
-    return judge_.Fail("LogOrderProp", absl::StrCat("{", request.ShortDebugString(),
-                                                    "} takes the wrong branch at revision ", revision));
+    return judge_.Fail("LogOrderProp",
+                       absl::StrCat("{", WithoutMarks(request), "} takes the wrong branch at revision ", revision));
   }
   const auto& branch = response.succeeded() ? request.success() : request.failure();
   if (branch.size() != response.responses_size()) {

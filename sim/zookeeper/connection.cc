@@ -141,7 +141,8 @@ void Connection::OnFrame(std::string_view frame) {
     return;
   }
   if (context_.is_observed()) {
-    Log(absl::StrCat("gets xid ", response->xid, ": zxid ", response->zxid, ", error ", Describe(response->error)));
+    Log(absl::StrCat("gets xid ", response->xid, " at zxid ", response->zxid, ": ",
+                     Describe(judge_.OpOf(response->xid), *response)));
   }
   judge_.OnResponse(*response);
   if (world.failed()) return;

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <span>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "kvsm/znodes/batch.h"
 #include "kvsm/znodes/jute.h"
 #include "kvsm/znodes/request.h"
 
@@ -67,6 +69,11 @@ constexpr NumberName kErrorNames[] = {{0, "Ok"},
                                       {-123, "ReconfigDisabled"},
                                       {-124, "AuthRequired"},
                                       {-125, "QuotaExceeded"}};
+constexpr NumberName kCreateModeNames[] = {{0, "persistent"},           {1, "ephemeral"}, {2, "sequential"},
+                                           {3, "ephemeral sequential"}, {4, "container"}, {5, "with a TTL"},
+                                           {6, "sequential with a TTL"}};
+constexpr NumberName kAddWatchModeNames[] = {{0, "persistent"}, {1, "recursive"}};
+constexpr NumberName kWatcherNames[] = {{1, "children"}, {2, "data"}, {3, "any"}, {4, "persistent"}, {5, "recursive"}};
 constexpr NumberName kEventNames[] = {{1, "Created"}, {2, "Deleted"}, {3, "DataChanged"}, {4, "ChildrenChanged"}};
 
 template <typename Enum>
@@ -77,10 +84,29 @@ std::string NameIn(std::span<const NumberName> names, Enum value) {
 
 std::string InQuotes(std::string_view text) { return "\"" + absl::CEscape(std::string(text)) + "\""; }
 
+std::string DescribeMode(const znodes::Operation& operation) {
+  using enum znodes::OpCode;
+  if (operation.op == kAddWatch) return NameIn(kAddWatchModeNames, operation.mode);
+  if (operation.op == kCheckWatches || operation.op == kRemoveWatches) return NameIn(kWatcherNames, operation.mode);
+  return NameIn(kCreateModeNames, operation.mode);
+}
+
 std::string DescribeOperation(const znodes::Operation& operation) {
-  return absl::StrCat(NameIn(kOpNames, operation.op), " ", absl::CEscape(std::string(operation.path)),
-                      operation.watch ? " watch" : "",
-                      operation.mode != 0 ? absl::StrCat(" mode ", operation.mode) : "");
+  std::string text = NameIn(kOpNames, operation.op);
+  if (!operation.path.empty()) text += " " + absl::CEscape(std::string(operation.path));
+  if (operation.watch) text += " watch";
+  if (operation.mode != 0) text += " (" + DescribeMode(operation) + ")";
+  return text;
+}
+
+std::string DescribeRecord(const znodes::Record& record) {
+  if (const auto* const open = std::get_if<znodes::Open>(&record))
+    return absl::StrCat("session ", absl::Hex(open->session), open->is_new ? " begins" : " is resumed");
+  if (const auto* const write = std::get_if<znodes::Write>(&record))
+    return absl::StrCat("session ", absl::Hex(write->session), ": ", Describe(write->op, write->body));
+  if (const auto* const expire = std::get_if<znodes::Expire>(&record))
+    return absl::StrCat("session ", absl::Hex(expire->session), " expires");
+  return "a note for the other servers";
 }
 
 // FieldList decodes a response into texts of the form "name: value".
@@ -163,6 +189,19 @@ std::string Describe(znodes::OpCode op, std::string_view request) {
   return text;
 }
 
+std::string Describe(znodes::OpCode op, const Response& response) {
+  return Shortened(absl::StrJoin(FieldList(op, response).fields(), ", "));
+}
+
+std::string DescribeBatch(std::string_view batch) {
+  if (!znodes::IsWellFormedBatch(batch)) return "a malformed batch";
+  znodes::JuteReader in(batch);
+  znodes::TakeBatchHeader(in);
+  std::vector<std::string> records;
+  while (!in.rest().empty()) records.push_back(DescribeRecord(*znodes::TakeRecord(in)));
+  return records.empty() ? "renew a server's lease" : Shortened(absl::StrJoin(records, "; "));
+}
+
 std::string Describe(znodes::Error error) { return NameIn(kErrorNames, error); }
 
 std::string Describe(const Event& event) {
@@ -173,8 +212,7 @@ std::string DescribeDifference(znodes::OpCode op, const Response& expected, cons
   const std::vector<std::string> right = FieldList(op, expected).fields();
   const std::vector<std::string> wrong = FieldList(op, actual).fields();
   const auto [due, found] = std::ranges::mismatch(right, wrong);
-  return absl::StrCat("\nexpected: ", Shortened(absl::StrJoin(right, ", ")),
-                      "\nactual:   ", Shortened(absl::StrJoin(wrong, ", ")),
+  return absl::StrCat("\nexpected: ", Describe(op, expected), "\nactual:   ", Describe(op, actual),
                       "\nmodified: ", due == right.end() ? "nothing" : Shortened(*due), " -> ",
                       found == wrong.end() ? "nothing" : Shortened(*found));
 }

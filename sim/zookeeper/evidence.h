@@ -10,6 +10,10 @@
 namespace lockstep::sim::zk {
 
 std::string Describe(znodes::OpCode op, std::string_view request);
+// Returns the fields of a response to a request of `op`.
+std::string Describe(znodes::OpCode op, const Response& response);
+// Returns what the records of a log entry's batch (kvsm/znodes/batch.h) ask for.
+std::string DescribeBatch(std::string_view batch);
 std::string Describe(znodes::Error error);
 std::string Describe(const Event& event);
 // Returns two responses to a request of `op`, and the first field in which they differ.

@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <string>
 
+#include "kvsm/znodes/batch.h"
 #include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/request.h"
 
 namespace lockstep::sim::zk {
 namespace {
@@ -29,6 +31,18 @@ TEST(ZooKeeperEvidenceTest, NamesTheFieldThatDiffers) {
 TEST(ZooKeeperEvidenceTest, NamesAnError) {
   EXPECT_EQ(DescribeDifference(znodes::OpCode::kDelete, {.error = znodes::Error::kNoNode}, {}),
             "\nexpected: result: NoNode\nactual:   result: Ok\nmodified: result: NoNode -> result: Ok");
+}
+
+TEST(ZooKeeperEvidenceTest, NamesTheRequestsOfABatchWithTheirModes) {
+  std::string create, batch;
+  znodes::EncodeRequest({{.op = znodes::OpCode::kCreate, .path = "/lock-", .mode = 3}}, create);
+  znodes::AppendBatchHeader({.owner = 1}, batch);
+  EXPECT_EQ(DescribeBatch(batch), "renew a server's lease");
+  znodes::AppendRecord(znodes::Write{.session = 0xa1, .op = znodes::OpCode::kCreate, .body = create}, batch);
+  znodes::AppendRecord(znodes::Expire{.session = 0xb2}, batch);
+  EXPECT_EQ(DescribeBatch(batch), "session a1: create /lock- (ephemeral sequential); session b2 expires");
+  batch.pop_back();
+  EXPECT_EQ(DescribeBatch(batch), "a malformed batch");
 }
 
 }  // namespace

@@ -240,6 +240,11 @@ void Judge::OnClosed() {
 
 // ---- Responses.
 
+OpCode Judge::OpOf(int32_t xid) const {
+  const auto request = std::ranges::find(pending_, xid, &Pending::xid);
+  return request == pending_.end() ? OpCode::kError : request->op;
+}
+
 void Judge::OnResponse(const Response& response) {
   if (is_after_bad_frame_) return Fail("BadFramesRefused", "the server answers a request after a bad frame");
   if (pending_.empty() || pending_.front().xid != response.xid) {

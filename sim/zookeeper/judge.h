@@ -41,6 +41,8 @@ class Judge {
   void OnClosed();
   void Fail(std::string property, const std::string& evidence);
 
+  // Returns the kind of the oldest open request with `xid`, or kError if there is none.
+  znodes::OpCode OpOf(int32_t xid) const;
   // These return the zxid of the last response, and the watches that the connection had then.
   znodes::Zxid zxid() const { return zxid_; }
   const WatchTable& watches() const { return watches_; }

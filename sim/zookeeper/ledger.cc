@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -372,8 +373,13 @@ void Ledger::RecordSequentialNode(std::string_view path, Zxid at) {
   const std::string parent(path.substr(0, std::max<size_t>(1, path.rfind('/'))));
   const auto& nodes = versions_.at(at).tree.nodes();
   if (path.size() < kDigits || !nodes.contains(parent)) return;  // The comparison with the model reports this.
-  if (sequence_numbers_.emplace(parent, nodes.at(parent).stat.czxid, path.substr(path.size() - kDigits)).second) return;
-  Fail("SequenceUnique", absl::StrCat("another child of ", parent, " has had the number of ", std::string(path)));
+  const std::string number(path.substr(path.size() - kDigits));
+  const auto [first, is_new] = sequence_numbers_.try_emplace({parent, nodes.at(parent).stat.czxid, number}, path, at);
+  if (is_new) return;
+  Fail("SequenceUnique",
+       absl::StrCat("a sequential create at zxid ", at, " repeats a number\nexpected: one that no child of ", parent,
+                    " has had\nactual:   ", std::string(path), ", although the create at zxid ", first->second.second,
+                    " returned ", first->second.first));
 }
 
 // ---- Queries on the recorded history of znodes and sessions.

@@ -11,10 +11,10 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "kvsm/machine.h"
@@ -191,9 +191,9 @@ class Ledger final : private znodes::Observer {
   std::map<Index, znodes::Zxid> zxids_before_;  // Maps each command's log index to the zxid before that command.
   std::map<znodes::SessionId, Session> sessions_;
   std::map<std::string, WriteStream, std::less<>> streams_;
-  // Records the sequence numbers in use. Each entry holds a parent's path, its czxid, and a number that one of its
-  // children has had.
-  std::set<std::tuple<std::string, znodes::Zxid, std::string>> sequence_numbers_;
+  // Records the sequence numbers in use. Each key holds a parent's path, its czxid, and a number that one of its
+  // children has had. The value holds that child's path and czxid.
+  std::map<std::tuple<std::string, znodes::Zxid, std::string>, std::pair<std::string, znodes::Zxid>> sequence_numbers_;
 
   // These fields describe the command that is being applied.
   Term term_ = 0;
