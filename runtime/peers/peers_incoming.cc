@@ -161,10 +161,14 @@ void Peers::Greet(Incoming* incoming, const Hello& hello) {
     Trouble(absl::StrCat("node ", ToString(hello.source)), absl::PermissionDeniedError(reply.reason));
     return incoming->Retire();
   }
-  // The caller has made a new connection: the old one, if it still seems to be there, is dead.
+  // The caller has made a new connection: the old one, if it still seems to be there, is dead. After a pause of this
+  // node, the hellos of both may be read in either order, so the order of their acceptance decides.
+  bool is_later = false;
   for (const auto& [number, other] : incoming_) {
+    is_later = is_later || other.get() == incoming;
     const bool replaced = other->hello().has_value() && other->hello()->source == hello.source &&
                           other->hello()->channel == hello.channel;
+    if (replaced && is_later && other->is_established()) return incoming->Retire();
     if (replaced) other->Retire();
   }
   incoming->Welcome(hello);

@@ -700,6 +700,25 @@ class Babbler final : public ConnectionHandler {
   bool closed = false;
 };
 
+// After a pause, a node finds several attempts of each peer waiting, and may read their hellos in any order.
+TEST_F(PeersTest, AnAbandonedConnectionDoesNotReplaceALaterOne) {
+  MemoryHost host(network, clock, "x");
+  Babbler first, second;
+  const auto abandoned = host.Connect("node:2", first);
+  clock.Advance(1000);
+  const auto current = host.Connect("node:2", second);
+  clock.Advance(1000);
+  for (Connection* const connection : {current.get(), abandoned.get()}) {
+    connection->Write({EncodeHello({.cluster = 42, .source = {1, 0}, .dest = {2, 0}})});
+    clock.Advance(1000);
+  }
+  current->Write(EncodeMessage(Beat(1)));
+  clock.Advance(500'000);
+  EXPECT_EQ(two->received.size(), 1U);
+  EXPECT_TRUE(first.closed);
+  EXPECT_FALSE(second.closed);
+}
+
 TEST_F(PeersTest, NonsenseAndSilenceAreCutOff) {
   MemoryHost host(network, clock, "x");
   Babbler babbler;
