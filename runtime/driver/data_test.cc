@@ -125,6 +125,24 @@ TEST_F(DataTest, OneThatLagsIsFedFromTheStore) {
   EXPECT_EQ(DataFiles(behind).size(), DataFiles(leader).size());
 }
 
+TEST_F(DataTest, ALeaderGoesOnWritingWhileItReadsALongPageForAMemberThatLags) {
+  Start();
+  cluster->options.payload_cache_bytes = 1;
+  for (uint32_t number = 1; number <= 3; ++number) cluster->LosePower(number);
+  for (uint32_t number = 1; number <= 2; ++number) ASSERT_TRUE(cluster->Start(number).ok());
+  const uint32_t leader = cluster->AwaitLeader();
+  for (int i = 0; i < 500; ++i) Put(leader, "k=" + Large(i));
+  constexpr int64_t kDiskMicros = 1000;
+  cluster->disk(leader).delay = kDiskMicros;
+  ASSERT_TRUE(cluster->Start(3).ok());
+  for (int i = 0; i < 100; ++i) {
+    const int64_t begin = cluster->clock().now_micros();
+    Put(leader, "k=" + Large(i));
+    ASSERT_LT(cluster->clock().now_micros() - begin, 100 * kDiskMicros);
+  }
+  ExpectAllEqual();
+}
+
 TEST_F(DataTest, SnapshotsFreeThem) {
   core.snapshot_interval_entries = 10;
   core.snapshot_trailing_entries = 2;

@@ -1,6 +1,8 @@
 #include "runtime/storage/blobs/data_log.h"
 
+#include <algorithm>
 #include <iterator>
+#include <limits>
 #include <set>
 #include <utility>
 
@@ -11,6 +13,8 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr uint64_t kWriteBytes = 64;  // Of a write without payloads, about.
+constexpr size_t kRunningReadsMax = 16;
+constexpr Index kEndOfLog = std::numeric_limits<Index>::max();
 
 }  // namespace
 
@@ -33,6 +37,7 @@ void DataLog::SaveVote(Term term, NodeId voted_for) {
 }
 
 void DataLog::Append(const effect::AppendLog& write, std::vector<Payload> payloads) {
+  StartReadsOf(write.first, kEndOfLog);
   uint64_t bytes = kWriteBytes;
   std::vector<DataReference> outside;
   auto payload = payloads.begin();
@@ -59,12 +64,14 @@ void DataLog::Append(const effect::AppendLog& write, std::vector<Payload> payloa
 }
 
 void DataLog::Truncate(Index last) {
+  StartReadsOf(last + 1, kEndOfLog);
   Collect(kWriteBytes,
           {[last](LogStore& log) { log.Truncate(last); },
            [last](DataLog& self) { self.Drop(self.references_.upper_bound(last), self.references_.end()); }});
 }
 
 void DataLog::Reset(LogPosition base, const ConfigurationEntry& configuration) {
+  StartReadsOf(0, kEndOfLog);
   Collect(kWriteBytes, {[base, configuration](LogStore& log) { log.Reset(base, configuration); },
                         [base](DataLog& self) {
                           self.Drop(self.references_.begin(), self.references_.end());
@@ -74,6 +81,7 @@ void DataLog::Reset(LogPosition base, const ConfigurationEntry& configuration) {
 
 // If the log does not hold `base` and is emptied, references above it stay until their places are taken.
 void DataLog::Compact(LogPosition base, const ConfigurationEntry& configuration) {
+  StartReadsOf(0, base.index);
   Collect(kWriteBytes, {[base, configuration](LogStore& log) { log.Compact(base, configuration); },
                         [base](DataLog& self) {
                           self.Drop(self.references_.begin(), self.references_.upper_bound(base.index));
@@ -240,20 +248,21 @@ void DataLog::ReadInBackground(Index first, Index last, ReadDone done) {
     }
     reading->done(std::move(all));
   });
-  for (size_t i = 0; i < parts.size(); ++i) {
-    if (parts[i].outside == nullptr) {
-      log_.ReadInBackground(parts[i].first, parts[i].last, [reading, told, i](auto read) {
-        reading->parts[i] = std::move(read);
-        told();
-      });
-      continue;
-    }
+  const auto read_log = [this, reading, told](size_t i, Index from, Index to) {
+    log_.ReadInBackground(from, to, lifetime_.Guard([this, reading, told, i](auto read) {
+      EndRead();
+      reading->parts[i] = std::move(read);
+      told();
+    }));
+  };
+  const auto load = [this, reading, told](size_t i, const DataReference& reference) {
     files_.RunInBackground(
-        [&store = data_, reading, i, reference = *parts[i].outside] {
+        [&store = data_, reading, i, reference] {
           reading->parts[i] = Load(store, reference);
           return absl::OkStatus();
         },
-        lifetime_.Guard([this, reading, told, i, reference = *parts[i].outside](const absl::Status&) {
+        lifetime_.Guard([this, reading, told, i, reference](const absl::Status&) {
+          EndRead();
           if (reading->parts[i].ok()) return told();
           const auto repaired = [reading, told, i, reference](const absl::StatusOr<SharedBytes>& bytes) {
             if (bytes.ok()) {
@@ -265,7 +274,45 @@ void DataLog::ReadInBackground(Index first, Index last, ReadDone done) {
           };
           if (!data_.Repair(reference, repaired)) told();
         }));
+  };
+  for (size_t i = 0; i < parts.size(); ++i) {
+    const auto& [from, to, outside] = parts[i];
+    PendingRead& read = pending_reads_.emplace_back(from, to);
+    if (outside == nullptr) {
+      read.start = std::bind_front(read_log, i, from, to);
+    } else {
+      read.start = std::bind_front(load, i, *outside);
+    }
   }
+  pending_last_ = std::max(pending_last_, last);
+  StartReads();
+}
+
+void DataLog::StartReads() {
+  while (!pending_reads_.empty() && running_reads_ < kRunningReadsMax) {
+    ++running_reads_;
+    pending_reads_.front().start();
+    pending_reads_.pop_front();
+  }
+  if (pending_reads_.empty()) pending_last_ = 0;
+}
+
+void DataLog::StartReadsOf(Index first, Index last) {
+  if (first > pending_last_) return;
+  for (auto read = pending_reads_.begin(); read != pending_reads_.end();) {
+    if (read->last < first || read->first > last) {
+      ++read;
+      continue;
+    }
+    ++running_reads_;
+    read->start();
+    read = pending_reads_.erase(read);
+  }
+}
+
+void DataLog::EndRead() {
+  --running_reads_;
+  StartReads();
 }
 
 }  // namespace lockstep::runtime

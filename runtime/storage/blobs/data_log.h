@@ -9,6 +9,7 @@
 #define LOCKSTEP_RUNTIME_STORAGE_BLOBS_DATA_LOG_H_
 
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <span>
@@ -70,6 +71,12 @@ class DataLog final : public LogStore {
     Index last = 0;
     const DataReference* outside = nullptr;
   };
+  // A PendingRead is the read of one Part that has not been handed to the disk yet.
+  struct PendingRead {
+    Index first = 0;
+    Index last = 0;
+    std::function<void()> start;
+  };
 
   void Collect(uint64_t bytes, Write write);
   void PassOn(Completion done);
@@ -78,6 +85,10 @@ class DataLog final : public LogStore {
   void Drop(References::iterator first, References::iterator last);
   void DropOrphans(Index last);
   void ForgetDropped();
+  void StartReads();
+  // Starts the pending reads of the entries from `first` to `last`, so that they precede the removal of those entries.
+  void StartReadsOf(Index first, Index last);
+  void EndRead();
   std::vector<Part> PartsOf(Index first, Index last) const;
   static absl::StatusOr<std::vector<Payload>> Load(DataStore& data, const DataReference& reference);
 
@@ -92,6 +103,10 @@ class DataLog final : public LogStore {
   Batch collected_;
   Batch writing_;
   bool committing_ = false;
+  // The store's writes wait for every read that was started before them, so only a few reads run at a time.
+  std::list<PendingRead> pending_reads_;
+  Index pending_last_ = 0;  // No pending read goes beyond this entry.
+  size_t running_reads_ = 0;
 };
 
 }  // namespace lockstep::runtime
