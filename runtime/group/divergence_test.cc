@@ -49,6 +49,25 @@ TEST_F(ReplicaDivergenceTest, ACommandsTimeIsTheSameInAReplay) {
   }
 }
 
+TEST_F(ReplicaDivergenceTest, AComparisonThatIsRefusedLeavesNoRequestOfThePreviousOneOpen) {
+  options_.driver.machine_thread = true;
+  options_.driver.requests.requests_max = 1;
+  options_.state_check_micros = 0;
+  Bootstrap();
+  ProcessOf(3).machine_thread.Hang();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  At(1).CompareStates([](const Answer&) {});
+  clock_.Advance(kSecond);
+  ASSERT_EQ(At(3).status().requests, 1U);
+  // The next leader's comparison finds no free request at node 3.
+  ASSERT_TRUE(At(1).TransferLeadership(Id(2), [](const Answer&) {}).ok());
+  clock_.Advance(kSecond);
+  At(2).CompareStates([](const Answer&) {});
+  clock_.Advance(5 * kSecond);
+  ASSERT_EQ(ProcessOf(3).stopped, absl::OkStatus());
+  EXPECT_EQ(At(3).status().requests, 0U);
+}
+
 TEST_F(ReplicaDivergenceTest, TheVersionRisesOnlyWhenAllMembersSupportIt) {
   setup_ = {.has_sessions = true, .version = 1};
   Bootstrap();

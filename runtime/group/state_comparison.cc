@@ -123,7 +123,6 @@ void StateComparison::BeginRound(Index index) {
   // entry, for example through corruption, so every member must be hashed again.
   if (index == round_.index) reports_.clear();
   round_lifetime_.Renew();
-  overdue_timer_.Stop();
   round_ = {.index = index, .began_micros = now_micros()};
   next_round_micros_ = round_.began_micros + host_.options.state_check_micros;
   const auto sink = std::make_shared<HashSink>();
@@ -139,13 +138,17 @@ void StateComparison::BeginRound(Index index) {
   is_hashing_ = true;
   const auto id = host_.driver.ExportState(index, sink, done);
   if (!id.ok()) {
-    host_.scheduler.RunAfter(0, [done, why = id.status()] { done(Answer{.status = why}); });
+    // The previous round's export may still wait, so its timer must go on.
+    host_.scheduler.RunAfter(0, round_lifetime_.Guard([this, why = id.status()] {
+      is_hashing_ = false;
+      Finish(why);
+    }));
     return;
   }
   // Cancel the hashing if this node does not reach `index` in time. It may never do so if it is removed from the
   // cluster or a new leader truncates the entry.
-  overdue_timer_.Set(kReportPolls * host_.options.member_poll_micros, [this, id = *id] {
-    if (is_hashing_ && host_.driver.state().applied_index < round_.index) host_.driver.Cancel(id);
+  overdue_timer_.Set(kReportPolls * host_.options.member_poll_micros, [this, index, id = *id] {
+    if (host_.driver.state().applied_index < index) host_.driver.Cancel(id);
   });
 }
 
@@ -156,7 +159,7 @@ void StateComparison::OnHashed(const Report& own) {
   Broadcast(ComparisonNote(kStateReport, {own.index, own.version, own.bytes, own.crc32c}));
   const int64_t wait_micros =
       kReportPolls * host_.options.member_poll_micros + 2 * (now_micros() - round_.began_micros);
-  overdue_timer_.Set(wait_micros, [this] { Judge(/*is_overdue=*/true); });
+  overdue_timer_.Set(wait_micros, round_lifetime_.Guard([this] { Judge(/*is_overdue=*/true); }));
   Judge(/*is_overdue=*/false);
 }
 
