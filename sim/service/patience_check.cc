@@ -18,10 +18,12 @@ void PatienceCheck::Observe(int64_t now_micros, const State& state, uint64_t sli
   if (now_micros - moved_micros_ >= timeout_micros_ * 9 / 10) stalled_micros_ = now_micros;
   if (now_micros - moved_micros_ >= timeout_micros_ * 29 / 10) long_stalled_micros_ = now_micros;
   const bool has_applied = std::exchange(applied_index_, state.applied_index) != state.applied_index;
-  if (std::exchange(slices_, slices) != slices || has_applied || state.commit_index <= state.applied_index) {
-    moved_micros_ = now_micros;
-    stalled_ticks_ = 0;
-  }
+  const Index reached = std::max(executed_index_, state.applied_index);
+  const bool has_advanced = std::exchange(reached_index_, reached) != reached;
+  const bool has_moved =
+      std::exchange(slices_, slices) != slices || has_advanced || state.commit_index <= state.applied_index;
+  if (has_moved) moved_micros_ = now_micros;
+  if (has_moved || has_applied) stalled_ticks_ = 0;
 
   if (has_applied) slowest_micros_ = std::max(slowest_micros_, now_micros - busy_since_micros_.value_or(now_micros));
   if (state.applied_index < state.log.last_index()) {

@@ -19,6 +19,9 @@ class PatienceCheck {
 
   // Call this after each event of the member. `slices` rises while a long command advances.
   void Observe(int64_t now_micros, const State& state, uint64_t slices);
+  // Call this when the state machine has executed the command at `index`. The core hears of that only once the state
+  // is on disk, which can be much later.
+  void OnExecuted(Index index) { executed_index_ = index; }
   // Call this once per election timeout while the member runs.
   void Tick(const State& state);
 
@@ -40,6 +43,8 @@ class PatienceCheck {
   int64_t long_stalled_micros_ = INT64_MIN;
 
   Index applied_index_ = 0;
+  Index executed_index_ = 0;
+  Index reached_index_ = 0;  // This is the greater of those two at the last event.
   uint64_t slices_ = 0;
   NodeId leader_ = kNoNode;
   Term term_ = 0;

@@ -108,9 +108,12 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
   // Changes of members and of users also wait for the other members' versions and progress.
   awaits_cluster |= open.method.starts_with("/etcdserverpb.Cluster/") || open.method.starts_with("/etcdserverpb.Auth/");
   // A defragmentation waits for its member's disk, as a write does.
-  awaits_cluster |=
-      open.method.ends_with("/Defragment") &&
-      (world_.MayStrike(Fault::kSlowDisk) || world_.MayStrike(Fault::kDiskStall) || host_.sync_micros != 0);
+  const auto may_suffer = [this](Fault fault) {
+    const Disturbance& disturbance = world_.disturbance;
+    return world_.MayStrike(fault) || (disturbance.Includes(fault) && Has(disturbance.victims, host_.node.number));
+  };
+  awaits_cluster |= open.method.ends_with("/Defragment") &&
+                    (may_suffer(Fault::kSlowDisk) || may_suffer(Fault::kDiskStall) || host_.sync_micros != 0);
   const Scenario& scenario = world_.scenario;
   const bool awaits_clients = AwaitsOtherClients(*services_.memory(), open.method);
   // The clock stops while other clients free memory, but only for as long as those ahead of this call can need.
