@@ -176,6 +176,9 @@ void Ledger::OnForced() {
     session.is_former = true;
     session.password = TextOf(row.password);
     if (machine_->cluster_version() < kvsm::kClusterVersionSasl || row.id == znodes::kStandIn.id) return;
+    // The replayed log may hold an earlier forced restart, whose sessions the former cluster has ended since.
+    const Session* const former = parent_ == nullptr ? nullptr : parent_->FindSession(row.id);
+    if (former != nullptr && former->expired_micros.has_value()) return;
     Rely(row.id, RelianceEndMicros(row.timeout_millis));
   });
 }
