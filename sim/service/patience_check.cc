@@ -18,10 +18,9 @@ void PatienceCheck::Observe(int64_t now_micros, const State& state, uint64_t sli
   if (now_micros - moved_micros_ >= timeout_micros_ * 9 / 10) stalled_micros_ = now_micros;
   if (now_micros - moved_micros_ >= timeout_micros_ * 29 / 10) long_stalled_micros_ = now_micros;
   const bool has_applied = std::exchange(applied_index_, state.applied_index) != state.applied_index;
-  const Index reached = std::max(executed_index_, state.applied_index);
-  const bool has_advanced = std::exchange(reached_index_, reached) != reached;
+  const bool has_executed = std::exchange(has_executed_, false);
   const bool has_moved =
-      std::exchange(slices_, slices) != slices || has_advanced || state.commit_index <= state.applied_index;
+      std::exchange(slices_, slices) != slices || has_executed || state.commit_index <= state.applied_index;
   if (has_moved) moved_micros_ = now_micros;
   if (has_moved || has_applied) stalled_ticks_ = 0;
 

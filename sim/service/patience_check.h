@@ -19,9 +19,9 @@ class PatienceCheck {
 
   // Call this after each event of the member. `slices` rises while a long command advances.
   void Observe(int64_t now_micros, const State& state, uint64_t slices);
-  // Call this when the state machine has executed the command at `index`. The core hears of that only once the state
-  // is on disk, which can be much later.
-  void OnExecuted(Index index) { executed_index_ = index; }
+  // Call this when the state machine has executed a command. The core hears of that only once the state is on disk,
+  // which can be much later.
+  void OnExecuted() { has_executed_ = true; }
   // Call this once per election timeout while the member runs.
   void Tick(const State& state);
 
@@ -35,7 +35,7 @@ class PatienceCheck {
   const int64_t timeout_micros_;       // An election timeout takes this long on the fastest clock.
   const int64_t jump_micros_;          // A clock may jump by this much.
   std::optional<int64_t> led_micros_;  // The member last had a leader at this time.
-  int64_t moved_micros_ = 0;           // It last applied something, or had nothing to apply, at this time.
+  int64_t moved_micros_ = 0;           // It last executed something, or had nothing to apply, at this time.
   // These are the last times at which it had a reason to refuse a call that requires a leader, to send renewals away,
   // and to send other calls away.
   int64_t cut_off_micros_ = INT64_MIN;
@@ -43,8 +43,7 @@ class PatienceCheck {
   int64_t long_stalled_micros_ = INT64_MIN;
 
   Index applied_index_ = 0;
-  Index executed_index_ = 0;
-  Index reached_index_ = 0;  // This is the greater of those two at the last event.
+  bool has_executed_ = false;  // The state machine has executed a command since the last event.
   uint64_t slices_ = 0;
   NodeId leader_ = kNoNode;
   Term term_ = 0;

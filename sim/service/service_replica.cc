@@ -161,7 +161,7 @@ uint64_t ServiceReplica::Executed(const runtime::Command& command, std::string_v
   CheckVersion(command);
   if (awaits_command_) Release(world_.choices.Below(4));
   NoteApplied(command);
-  patience_.OnExecuted(command.index);
+  patience_.OnExecuted();
   // A tag repeats the lower half of the number that its member has drawn at its start.
   const std::optional<runtime::CommandTag> tag = runtime::CommandTag::Of(command.bytes);
   const bool has_forwarded = tag.has_value() && static_cast<uint32_t>(tag->origin ^ start_) == 0;
