@@ -12,6 +12,7 @@
 #include "runtime/driver/limits.h"
 #include "runtime/group/bootstrap/founder.h"
 #include "runtime/group/bootstrap/rollback_detector.h"
+#include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/group/clients/client_addresses.h"
 #include "runtime/group/clients/client_port.h"
 #include "runtime/group/cluster_version.h"
@@ -20,7 +21,6 @@
 #include "runtime/group/machine_kind.h"
 #include "runtime/group/members.h"
 #include "runtime/group/promise_record.h"
-#include "runtime/group/sole_voter.h"
 #include "runtime/group/state_comparison.h"
 #include "runtime/machine/sessions.h"
 

@@ -4,7 +4,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -12,7 +11,6 @@
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/cluster_version.h"
-#include "kvsm/command.h"
 #include "kvsm/machine.h"
 #include "sim/member/checks/calm_run.h"
 #include "sim/member/checks/failed_snapshot.h"
@@ -30,16 +28,9 @@
 #include "sim/member/operator/site.h"
 #include "sim/process/run_result.h"
 #include "sim/service/evidence.h"
-#include "sim/zookeeper/evidence.h"
 
 namespace lockstep::sim::member {
 namespace {
-
-std::string DescribeCommandOrBatch(std::string_view command) {
-  const auto decoded = kvsm::DecodeCommand(command);
-  if (!decoded.has_value() || decoded->kind != kvsm::CommandKind::kZnodes) return DescribeCommand(command);
-  return "ZooKeeper {" + zk::DescribeBatch(decoded->body) + "}";
-}
 
 // A delayed message arrives within this many election timeouts, and the election that it may cause is over.
 constexpr int64_t kSettlingTimeouts = 12;
@@ -70,7 +61,7 @@ class Simulation {
   }
 
   HistoryVerdict Run() {
-    context_.describe_command = DescribeCommandOrBatch;
+    context_.describe_command = DescribeCommand;
     operator_.Found();
     if (world_.scenario.steady_load) {
       zookeeper_.FollowLog();

@@ -6,7 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "runtime/group/sole_voter.h"
+#include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/objects/object_format.h"
 

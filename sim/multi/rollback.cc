@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/group/sole_voter.h"
+#include "runtime/group/bootstrap/sole_voter.h"
 #include "sim/multi/recovery.h"
 #include "sim/multi/replica_checker.h"
 #include "sim/process/damage.h"

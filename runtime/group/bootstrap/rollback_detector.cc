@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "core/check.h"
-#include "runtime/group/sole_voter.h"
+#include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime {

@@ -6,12 +6,14 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "kvsm/api/maintenance.pb.h"
+#include "kvsm/command.h"
 #include "kvsm/znodes/recovered_sessions.h"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
@@ -23,7 +25,9 @@
 #include "sim/process/step_queue.h"
 #include "sim/promises.h"
 #include "sim/service/disk_application.h"
+#include "sim/service/evidence.h"
 #include "sim/service/reload_check.h"
+#include "sim/zookeeper/evidence.h"
 #include "sim/zookeeper/export_check.h"
 #include "sim/zookeeper/ledger.h"
 #include "sim/zookeeper/lock_client.h"
@@ -130,6 +134,11 @@ class ZooKeeperClients::Parts {
 };
 
 void ZooKeeperClients::Parts::FollowLog() {
+  context_.describe_command = [](std::string_view command) {
+    const auto decoded = kvsm::DecodeCommand(command);
+    if (!decoded.has_value() || decoded->kind != kvsm::CommandKind::kZnodes) return DescribeCommand(command);
+    return "ZooKeeper {" + zk::DescribeBatch(decoded->body) + "}";
+  };
   context_.before_apply = [this](uint32_t server, std::span<const runtime::Command> commands) {
     BeforeApply(fleet_[server], commands);
   };

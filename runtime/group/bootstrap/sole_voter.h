@@ -1,6 +1,6 @@
 // This file tells whether a node can form a quorum alone.
-#ifndef LOCKSTEP_RUNTIME_GROUP_SOLE_VOTER_H_
-#define LOCKSTEP_RUNTIME_GROUP_SOLE_VOTER_H_
+#ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_SOLE_VOTER_H_
+#define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_SOLE_VOTER_H_
 
 #include "core/state.h"
 
@@ -14,4 +14,4 @@ inline bool IsSoleVoter(const State& state) {
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_RUNTIME_GROUP_SOLE_VOTER_H_
+#endif  // LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_SOLE_VOTER_H_
