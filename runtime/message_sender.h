@@ -25,6 +25,8 @@ class MessageSender {
   // Returns true if a snapshot chunk or old entries for `peer` would be dropped, because it waits for its turn to catch
   // up. The caller can then avoid reading them. The call also renews the request for that turn.
   virtual bool DefersCatchUp(NodeId /*peer*/) { return false; }
+  // Returns true while the node must not begin an election, because a peer's answer may still show that it must stop.
+  virtual bool DefersElection() { return false; }
   virtual LinkReport link(NodeId /*peer*/) const { return {}; }
 };
 

@@ -161,6 +161,7 @@ void Driver::PostponeTimeouts() {
   if (timed_out_[static_cast<size_t>(effect::Timer::kElection)]) {
     int64_t delay = timeouts_->ElectionDelay(state_);
     if (delay == 0 && Lags()) delay = handover_->SuccessionDelay(ReadClock().micros, state_);
+    if (delay == 0 && host_.sender.DefersElection()) delay = options_.heartbeat_micros;
     LOCKSTEP_CHECK(delay >= 0);
     if (delay != 0) SetElectionTimer(delay);
   }

@@ -27,6 +27,9 @@
 namespace lockstep::runtime {
 namespace {
 
+// On the slowest supported link, the three round trips of a handshake fit into this many default election timeouts.
+constexpr int64_t kSoleVoterTimeouts = 2;
+
 uint64_t CommandBytesMax(const GroupOptions& options) {
   return CommandBytesMax(options.driver, {.send_bytes_max = options.send_bytes_max});
 }
@@ -298,7 +301,8 @@ absl::Status Group::StartDriver() {
   data_.stored = {};
   rollback_detector_->Guard({*driver_, founder_->record(), host_.entropy, FirstElectionMicros(options),
                              options_.unsafe_may_vote_twice, records_ != nullptr && records_->is_survivor(),
-                             options_.goes_on_from_copies && records_ == nullptr});
+                             options_.goes_on_from_copies && records_ == nullptr,
+                             kSoleVoterTimeouts * options.election_timeout_micros});
 
   const auto change = [this](const ConfigurationChange& wanted, AnswerDone done) {
     return ChangeConfiguration(wanted, std::move(done));

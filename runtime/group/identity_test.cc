@@ -239,6 +239,48 @@ TEST_F(IdentityTest, ARemovalThatWasNeverCommittedDoesNotStopASoleVoter) {
   EXPECT_EQ(At(1).state().configuration(), At(3).state().configuration());
 }
 
+TEST_F(IdentityTest, ACopyOfASoleVoterDoesNotLeadBeforeADistantLearnerHasAnswered) {
+  options_.driver.election_timeout_micros = kSecond;
+  options_.driver.first_election_micros = kSecond / 4;
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  Start(5);
+  ASSERT_EQ(Add(4, 5, AddressOf(5)), absl::OkStatus());
+  clock_.Advance(3 * kSecond);
+  const MemoryDisk older = disks_[4].Durable();
+  ASSERT_EQ(Put(4), absl::OkStatus());
+  clock_.Advance(3 * kSecond);
+  LosePower(4);
+  disks_[4] = older.Clone();
+  links_.delay_micros = 300'000;
+  Start(4);
+  const Term term = At(4).state().current_term;
+  clock_.Advance(5 * kSecond);
+  ExpectStopped(4, "older copy");
+  EXPECT_EQ(At(4).state().current_term, term);
+}
+
+TEST_F(IdentityTest, ASoleVoterWaitsOnlyForALearnerThatMayStillAnswer) {
+  options_.driver.election_timeout_micros = kSecond;
+  options_.driver.first_election_micros = kSecond / 4;
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  Start(5);
+  ASSERT_EQ(Add(4, 5, AddressOf(5)), absl::OkStatus());
+  const auto leads_within = [this](int64_t micros) {
+    LosePower(4);
+    Start(4);
+    clock_.Advance(micros);
+    return At(4).state().role == Role::kLeader;
+  };
+  EXPECT_TRUE(leads_within(kSecond * 6 / 10));
+  links_.delay_micros = 100 * kSecond;
+  EXPECT_TRUE(leads_within(kSecond * 23 / 10));
+  links_.delay_micros = 100;
+  LosePower(5);
+  EXPECT_TRUE(leads_within(kSecond * 6 / 10));
+}
+
 TEST_F(IdentityTest, ASoleVoterNoticesAnOlderLogBesideItsNewestRoster) {
   StartSoleFounder();
   clock_.Advance(3 * kSecond);

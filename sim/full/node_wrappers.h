@@ -49,6 +49,7 @@ class StackNode::Sender final : public runtime::MessageSender {
  public:
   Sender(StackNode& node, runtime::MessageSender& inner) : node_(node), inner_(inner) {}
   void Send(runtime::Envelope envelope) override;
+  bool DefersElection() override { return inner_.DefersElection(); }
   runtime::LinkReport link(NodeId peer) const override { return inner_.link(peer); }
 
  private:

@@ -59,6 +59,7 @@ class StepChecker : public runtime::ForwardingObserver, private runtime::Message
  private:
   void Send(runtime::Envelope envelope) override;
   bool DefersCatchUp(NodeId peer) override { return sender_->DefersCatchUp(peer); }
+  bool DefersElection() override { return sender_->DefersElection(); }
   runtime::LinkReport link(NodeId peer) const override { return sender_->link(peer); }
   void Check(const Input& input, const State& state, const EffectSink& effects);
   void NoteOwnEntries(const runtime::Envelope& envelope);

@@ -1572,13 +1572,14 @@ lockstep_library(lockstep.sim.multi.multi
     settings.cc simulation.cc site.cc site_host.cc slow_transfers.cc space_checks.cc tuning.cc workload.cc
   PARTS 2
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
-    lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group
-    lockstep.runtime.limits.limits lockstep.runtime.machine.machine lockstep.runtime.memory.memory
-    lockstep.runtime.multi.admin.admin lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement
-    lockstep.runtime.multi.transport.transport lockstep.runtime.objects.object_format lockstep.runtime.objects.objects
-    lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log
-    lockstep.sim.careless.careless lockstep.sim.process.process lockstep.sim.sim lockstep.sim.wires
-    lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
+    lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c
+    lockstep.runtime.group.bootstrap.bootstrap lockstep.runtime.group.group lockstep.runtime.limits.limits
+    lockstep.runtime.machine.machine lockstep.runtime.memory.memory lockstep.runtime.multi.admin.admin
+    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.multi.transport.transport
+    lockstep.runtime.objects.object_format lockstep.runtime.objects.objects lockstep.runtime.remedy
+    lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log lockstep.sim.careless.careless
+    lockstep.sim.process.process lockstep.sim.sim lockstep.sim.wires lockstep.spec.properties.properties
+    lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.stacks.any_stack
   DIRECTORY sim/stacks
   SOURCES any_stack.cc

@@ -92,6 +92,7 @@ RollbackDetector::RollbackDetector(const Host& host, Callbacks callbacks)
     : host_(host),
       callbacks_(std::move(callbacks)),
       patience_timer_(host.scheduler),
+      sole_voter_timer_(host.scheduler),
       poll_timer_(host.scheduler),
       refuse_timer_(host.scheduler) {
   Load();
@@ -173,6 +174,8 @@ void RollbackDetector::Guard(const Guarded& guarded) {
   // A new replica on a shared log has nothing to forget, so it saves its roster only when it meets a peer.
   unsaved_ = unsaved_ || host_.store == nullptr || state.current_term != 0;
   if (!may_vote_twice_) patience_timer_.Set(guarded.patience_micros, [] {});
+  if (!may_vote_twice_ && IsSoleVoter(state) && !state.configuration().learners.empty())
+    sole_voter_timer_.Set(guarded.sole_voter_patience_micros, [] {});
   driver_ = &guarded.driver;
   host_.peers.SetReceiver(host_.group, this);
 }
@@ -211,6 +214,15 @@ bool RollbackDetector::Passes(NodeId peer, const Message& message) {
   return state.leader != kNoNode || std::ranges::all_of(state.configuration().Members(), has_answered);
 }
 
+// An older copy that led before its learners have answered would acknowledge writes that its group never gets.
+bool RollbackDetector::DefersElection() {
+  if (!sole_voter_timer_.is_set()) return false;
+  return std::ranges::any_of(host_.state().configuration().learners, [this](NodeId learner) {
+    const Contact& contact = contacts_[learner];
+    return !contact.was_admitted && !contact.was_lost && contact.objection.ok();
+  });
+}
+
 // A census needs to know in which terms the members have seen each other, so a new term is reported at once.
 void RollbackDetector::WatchProgress() {
   const State& state = host_.state();
@@ -231,7 +243,8 @@ void RollbackDetector::Receive(Envelope envelope) {
 
 // A report may have been lost, or this process may have been resumed from a snapshot of its virtual machine.
 void RollbackDetector::LoseContact(NodeId peer) {
-  if (const auto contact = contacts_.find(peer); contact != contacts_.end()) contact->second.needs_answer = true;
+  if (const auto contact = contacts_.find(peer); contact != contacts_.end())
+    contact->second.needs_answer = contact->second.was_lost = true;
   if (!refused_) driver_->LoseContact(peer);
 }
 

@@ -64,6 +64,8 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
     bool may_vote_twice = false;  // See GroupOptions::unsafe_may_vote_twice.
     bool is_survivor = false;     // See Roster::is_survivor.
     bool takes_census = false;    // See GroupOptions::goes_on_from_copies.
+    // A sole voter needs no vote, so it waits up to this long for the rosters of the learners that may be running.
+    int64_t sole_voter_patience_micros = 0;
   };
   RollbackDetector(const Host& host, Callbacks callbacks);
   ~RollbackDetector() override;
@@ -78,6 +80,7 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   // Sends the message if its destination has been admitted, and drops it otherwise.
   void Send(Envelope envelope) override;
   bool DefersCatchUp(NodeId peer) override { return host_.peers.DefersCatchUp(peer); }
+  bool DefersElection() override;
   LinkReport link(NodeId peer) const override { return host_.peers.link(peer); }
   // Returns OK if `peer` has been admitted. Otherwise it begins a handshake, and returns Unavailable, or
   // FailedPrecondition with the reason if this node has refused the peer.
@@ -99,6 +102,7 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
     bool was_admitted = false;
     bool needs_answer = true;  // The peer's roster has not arrived since the start, or since a lost connection.
     bool was_asked = false;    // The peer has been asked for its roster since the last poll.
+    bool was_lost = false;     // A connection to the peer has failed, or could not be made.
     roster::Identity identity;
     absl::Status objection;
     std::optional<census::Standing> announced;  // The peer's last note has been this standing.
@@ -150,7 +154,8 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   bool refused_ = false;
   bool may_vote_twice_ = false;
   std::map<NodeId, Contact> contacts_;
-  Timer patience_timer_;  // This timer is set while the node stays out of elections for lack of some member's roster.
+  Timer patience_timer_;    // This timer is set while the node stays out of elections for lack of some member's roster.
+  Timer sole_voter_timer_;  // This timer is set during Guarded::sole_voter_patience_micros.
   roster::Roster roster_;
   std::optional<roster::Extent> at_start_;
   AcknowledgedPosition reported_;

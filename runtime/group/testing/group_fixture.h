@@ -35,7 +35,7 @@ class IsolatingLinks final : public LinkFaults {
  public:
   std::optional<int64_t> DelayMicros(const std::string& from, const std::string& to) override {
     if (isolated.contains(from) || isolated.contains(to)) return std::nullopt;
-    return 100;
+    return delay_micros;
   }
   int64_t BreakMicros(const std::string& /*host*/) override { return 1000; }
   int64_t TransferMicros(const std::string& /*from*/, const std::string& /*to*/, size_t bytes) override {
@@ -45,6 +45,7 @@ class IsolatingLinks final : public LinkFaults {
   size_t SocketBufferBytes() override { return socket_buffer_bytes; }
 
   std::set<std::string> isolated;
+  int64_t delay_micros = 100;
   int64_t micros_per_byte = 0;
   size_t socket_buffer_bytes = 0;
   int large_writes = 0;
