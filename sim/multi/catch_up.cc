@@ -87,7 +87,7 @@ bool Recovery::CatchUpUnderLoad() {
   steps_.Await("the others go on", [committed, goal = committed() + kLagEntries] { return committed() >= goal; });
   steps_.Do([&host] { host.SetHeldDown(false); });
   steps_.Await("the replica returns", [&host, &group] { return host.FindWorking(group.id) != nullptr; });
-  const int64_t outage_micros = static_cast<int64_t>(kLagEntries) * micros_per_entry;
+  const int64_t outage_micros = static_cast<int64_t>(kLagEntries) * std::max(micros_per_entry, interval_micros);
   if (!Finish("Liveness", outage_micros + world_.scenario.liveness_bound_micros)) return false;
 
   host.process()->SlowDiskUntil(INT64_MAX);
