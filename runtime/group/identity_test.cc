@@ -183,7 +183,11 @@ TEST_F(IdentityTest, ACopyOfARemovedSoleVoterStopsAlthoughItsSuccessorHasNotStor
   }
 }
 
-TEST_F(IdentityTest, ALearnerThatHasFollowedACopyOfARemovedSoleVoterDoesNotStopItsSuccessor) {
+// The parameter says whether an operator promotes the learner in the copy's history.
+class ForkedLearnerTest : public IdentityTest, public testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Promotion, ForkedLearnerTest, testing::Bool());
+
+TEST_P(ForkedLearnerTest, ALearnerThatHasFollowedACopyOfARemovedSoleVoterDoesNotStopItsSuccessor) {
   StartSoleFounder();
   clock_.Advance(3 * kSecond);
   Start(6);
@@ -203,10 +207,19 @@ TEST_F(IdentityTest, ALearnerThatHasFollowedACopyOfARemovedSoleVoterDoesNotStopI
   clock_.Advance(3 * kSecond);
   for (int i = 0; i < 20; ++i) ASSERT_EQ(Put(4), absl::OkStatus());
   clock_.Advance(kSecond);
+  if (GetParam()) {
+    ASSERT_EQ(Await([&](const AnswerDone& done) { At(4).Promote(Id(6), done); }), absl::OkStatus());
+  }
   LosePower(4);
+  // The second handshake finds the learner with whatever it has kept of the first.
+  Start(5);
+  clock_.Advance(kSecond / 10);
+  ASSERT_EQ(ProcessOf(5).stopped, absl::OkStatus());
+  LosePower(5);
   Start(5);
   clock_.Advance(10 * kSecond);
   ASSERT_EQ(ProcessOf(5).stopped, absl::OkStatus());
+  EXPECT_EQ(ProcessOf(5).removal_notices, 0);
   EXPECT_EQ(Read(5, "paid").reply, "yes");
 }
 

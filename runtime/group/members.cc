@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/group/promotion.h"
 #include "runtime/machine/epoch.h"
 
@@ -280,7 +281,8 @@ void Members::Receive(NodeId source, std::string_view bytes) {
       }
       return;
     case kRemoved:
-      if (!absl::SimpleAtoi(std::string(text), &index)) return;
+      // Nobody can remove a sole voter without it, so such a notice comes from another history of the group.
+      if (IsSoleVoter(state) || !absl::SimpleAtoi(std::string(text), &index)) return;
       return Leave(index);
     default:
       return;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/remedy.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/join.h"
@@ -231,7 +232,8 @@ void MemberMonitor::AskWhetherMember() {
 void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   if (!page.ok() || page->cluster_id != book_.record().cluster_id) return;
   AddNewMemberAddresses(*page);
-  if (!ShowsRemoval(*page, MemberOf(book_.record().self))) return;
+  // Nobody can remove a sole voter without it, so such a page comes from another history of the cluster.
+  if (IsSoleVoter(node_.state()) || !ShowsRemoval(*page, MemberOf(book_.record().self))) return;
   is_removal_confirmed_ = true;
   LeaveWhenRemoved();
 }

@@ -490,15 +490,15 @@ lockstep_library(lockstep.server.member.member
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
-    lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
-    lockstep.runtime.limits.limits lockstep.runtime.protos.protos lockstep.runtime.recording.recording
-    lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.stamp.stamp
-    lockstep.runtime.timing.timing lockstep.server.common.common lockstep.server.etcd.files.files
-    lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
-    lockstep.server.etcd.restore.restore lockstep.server.etcd.service.service lockstep.server.http.http
-    lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services lockstep.server.store.store
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes
-    lockstep.server.zookeeper.server pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
+    lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
+    lockstep.runtime.group.group lockstep.runtime.limits.limits lockstep.runtime.protos.protos
+    lockstep.runtime.recording.recording lockstep.runtime.remedy lockstep.runtime.runtime
+    lockstep.runtime.storage.stamp.stamp lockstep.runtime.timing.timing lockstep.server.common.common
+    lockstep.server.etcd.files.files lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway
+    lockstep.server.etcd.history.history lockstep.server.etcd.restore.restore lockstep.server.etcd.service.service
+    lockstep.server.http.http lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services
+    lockstep.server.store.store lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files
+    lockstep.server.zookeeper.hashes lockstep.server.zookeeper.server pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.kv.local_client
   DIRECTORY server/kv
   SOURCES local_client.cc

@@ -1,6 +1,8 @@
 #include "runtime/group/bootstrap/rollback_detector.h"
 
 #include <algorithm>
+#include <array>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <variant>
@@ -40,9 +42,10 @@ constexpr std::string_view kPositionRequestToEarlierRelease = "?\n";
 // The payload is the sender's standing. It precedes each roster until the sender has taken part. The prefix makes
 // releases without a census ignore it.
 constexpr std::string_view kStanding = "?\nstanding, format 1: ";
-// The sender is a voter of a configuration that lacks the receiver. The payload is the group's identity, the index of
-// that configuration, and the term of the sender's last entry. Unlike a position, it comes from the sender's log, and
-// so survives every loss of power. The prefix makes earlier releases ignore it.
+// The sender has known the receiver as a member, and is now a voter of a configuration that lacks it. The payload has
+// the identities of the group and the receiver, the index of that configuration, and the term of the sender's last
+// entry. Unlike the receiver's last position, all of that survives every loss of power. The prefix makes earlier
+// releases ignore it.
 constexpr std::string_view kAbsence = "?\nabsence, format 1: ";
 
 roster::Extent ExtentOf(const State& state) { return {state.current_term, state.log.last_index()}; }
@@ -64,23 +67,27 @@ absl::Status OlderLogError(Index last, Index committed) {
       kName, "' and 'refused'"));
 }
 
+// Returns true if the node with `state` is a voter of a configuration that lacks `other`.
+bool VotesWithout(const State& state, NodeId other) {
+  return state.configuration().IsVoter(state.id) && !state.configuration().IsMember(other);
+}
+
 // Returns DataLoss if `absence`, the payload of a kAbsence from `source`, proves that a sole voter is an older copy.
 // A sole voter stores every entry before it is committed, so it cannot miss the change that begins its removal. Later
 // terms or entries prove nothing, because a learner may have them from an older copy of a former sole voter.
-absl::Status CheckAbsence(const State& state, uint64_t group, NodeId source, std::string_view absence) {
+absl::Status CheckAbsence(const State& state, const roster::Roster& mine, NodeId source, std::string_view absence) {
   if (!IsSoleVoter(state) || !state.configuration().IsMember(source)) return absl::OkStatus();
   const std::vector<std::string> words = absl::StrSplit(std::string(absence), ' ');
-  uint64_t their_group = 0;
-  Index index = 0;
-  Term last_term = 0;
-  if (words.size() != 3 || !absl::SimpleAtoi(words[0], &their_group) || !absl::SimpleAtoi(words[1], &index) ||
-      !absl::SimpleAtoi(words[2], &last_term)) {
+  std::array<uint64_t, 4> numbers{};
+  const auto parse = [&](size_t i) { return absl::SimpleAtoi(words[i], &numbers[i]); };
+  if (words.size() != numbers.size() || !std::ranges::all_of(std::views::iota(0UZ, numbers.size()), parse))
     return absl::InvalidArgumentError(absl::StrCat("the handshake of node ", ToString(source), " is malformed"));
-  }
+  const auto [group, identity, index, last_term] = numbers;
+  if (group == 0 || group != mine.group || identity != mine.Find(state.id).identity.value) return absl::OkStatus();
   const Index own = state.log.configuration().index;
   // A deposed leader may have any configuration at any index, but only in an earlier term than this node's.
   const bool is_later = index > own && last_term >= state.log.TermAt(std::max(own, state.log.base_index()));
-  if (group == 0 || group != their_group || !is_later) return absl::OkStatus();
+  if (!is_later) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(
       "these files are an older copy of a removed member: they make it the only voter, but node ", ToString(source),
       " is a voter of the later configuration at index ", index, ", which lacks it. Do not start this member again"));
@@ -395,9 +402,10 @@ void RollbackDetector::Greet(NodeId dest, bool asks) {
   const State& state = host_.state();
   Contact& contact = contacts_[dest];
   contact.was_asked = contact.was_asked || asks;
-  if (const auto& [index, members] = state.log.configuration(); members.IsVoter(state.id) && !members.IsMember(dest)) {
+  if (VotesWithout(state, dest) && roster_.Find(dest).seen != AcknowledgedPosition()) {
     host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
-                         absl::StrCat(std::string(kAbsence), roster_.group, " ", index, " ", state.log.last_term()));
+                         absl::StrCat(std::string(kAbsence), roster_.group, " ", roster_.Find(dest).identity.value, " ",
+                                      state.log.configuration().index, " ", state.log.last_term()));
   }
   if (takes_census_ && !HasTakenPart()) {
     host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
@@ -432,7 +440,7 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
     return;
   }
   if (bytes.starts_with(kAbsence)) {
-    const absl::Status verdict = CheckAbsence(host_.state(), roster_.group, source, bytes.substr(kAbsence.size()));
+    const absl::Status verdict = CheckAbsence(host_.state(), roster_, source, bytes.substr(kAbsence.size()));
     if (absl::IsInvalidArgument(verdict)) callbacks_.news(verdict);
     if (!absl::IsDataLoss(verdict) || refused_ || may_vote_twice_) return;
     SayRefused(source);
@@ -504,7 +512,12 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   contact.identity = theirs.Find(source).identity;
   const std::pair known(roster_.group, roster_.Find(source).identity);
   const AcknowledgedPosition seen = roster_.Find(source).seen;
-  unsaved_ = roster::Absorb(state.id, roster_, source, theirs) || unsaved_;
+  // A stranger may be of another history of the group, and must not come to pass for a former member.
+  if (VotesWithout(state, source) && seen == AcknowledgedPosition()) {
+    contact.needs_answer = true;
+  } else {
+    unsaved_ = roster::Absorb(state.id, roster_, source, theirs) || unsaved_;
+  }
   const AcknowledgedPosition shown = roster_.Find(source).seen;
   if (takes_census_ && shown.index != 0 && (shown.term > seen.term || seen.index == 0)) SaveAtOnce();
   const bool is_new_run = !roster_.runs.empty() && std::exchange(roster_.runs.back().id.nonce, nonce_) == 0;
