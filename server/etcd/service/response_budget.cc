@@ -148,7 +148,9 @@ bool ResponseBudget::Continue(uint64_t id, const kvsm::Slice& slice) {
   const Response& response = building.response;
   if (response.call->ended()) {
     if (building.turn != nullptr) building.turn->Finish(/*is_delivered=*/false);
-  } else if (const bool is_congested = WaitsForConnection(building); is_congested || WaitsForBudget(id, building)) {
+  } else if (const bool is_congested = WaitsForConnection(building);
+             is_congested || WaitsForBudget(id, building) || GivesWay(id, building)) {
+    // A read that gives way pauses too, or it would keep the thread busy while the older one waits for the disk.
     // A read that waits for the budget keeps its turn, because the next one would take memory only to wait too.
     if (is_congested) {
       queue_.erase(id);
@@ -157,8 +159,6 @@ bool ResponseBudget::Continue(uint64_t id, const kvsm::Slice& slice) {
     paused_.push_back(id);
     if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
     return false;
-  } else if (GivesWay(id, building)) {
-    return true;
   } else if (response.step(MayGrow(id) ? slice : slice.Part(small_units()), building.draft)) {
     if (building.draft.fits()) return true;
     End(id, TooLarge());

@@ -5,14 +5,17 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kvsm/api/auth.pb.h"
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/watch.pb.h"
+#include "kvsm/cache_misses.h"
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
@@ -322,6 +325,42 @@ TEST_F(ResponseBudgetTest, OfHashesThatCannotAllFinishInTimeSomeDoAndNoneIsRefus
   }
   EXPECT_GE(codes[RpcCode::kOk], 4);
   EXPECT_EQ(codes[RpcCode::kOk] + codes[RpcCode::kDeadlineExceeded], 30);
+}
+
+TEST_F(ResponseBudgetTest, ALateReadLeavesTheThreadIdleWhileAnOlderOneWaitsForTheDisk) {
+  MemoryClock clock;
+  KvMachine machine;
+  std::vector<std::function<void()>> loads;
+  cluster.options.prefetch = [&loads](const auto&, const auto& done) { loads.push_back(done); };
+  ServiceContext context(clock, clock, machine, cluster.options);
+  int finished = 0;
+  const auto step = [&, has_loaded = false](const kvsm::Slice&, Draft&) mutable {
+    if (!std::exchange(has_loaded, true)) {
+      kvsm::CacheMisses::Request(machine.state()->work(), [](uint64_t) {});
+      return true;
+    }
+    ++finished;
+    return false;
+  };
+  RpcMethods methods;
+  methods.Add(kRange, RpcUnary([&](std::string_view, const std::shared_ptr<RpcCall>& call) {
+                context.responses.Build({machine.state(), call, step});
+              }));
+  std::vector<std::shared_ptr<MemoryRpc>> calls;
+  for (int i = 0; i < 2; ++i) {
+    calls.push_back(MemoryRpc::Begin(methods, kRange, {.timeout_micros = 1'000'000}));
+    calls.back()->Write("");
+  }
+  clock.Advance(300'000);
+  ASSERT_EQ(loads.size(), 2U);
+  const int64_t begin = clock.now_micros();
+  loads[1]();
+  for (int tasks = 0; tasks < 50; ++tasks) clock.RunNext();
+  ASSERT_GT(clock.now_micros() - begin, 50'000);
+  EXPECT_EQ(finished, 0);
+  loads[0]();
+  clock.Advance(10'000);
+  EXPECT_EQ(finished, 2);
 }
 
 TEST_F(ResponseBudgetTest, WritesThatReturnMuchAreAdmittedAFewAtATime) {
