@@ -18,7 +18,8 @@ for commit in 88e9bd0 3eb15a3 77c0248 ef9bbf2 72a09da2; do
     cd "$source"
     package=runtime/lockstepd
     [[ ! -d server/lockstepd ]] || package=server/lockstepd
-    bazel build "//$package"
+    # These commits were released for g++ 12, and GCC 16 does not compile them.
+    bazel build --repo_env=CC=gcc-12 "//$package"
     cp "bazel-bin/$package/lockstepd" "$release/"
     bazel clean --expunge
   )
