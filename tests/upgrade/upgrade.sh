@@ -18,7 +18,7 @@ for commit in 88e9bd0 3eb15a3 77c0248 ef9bbf2 72a09da2; do
     cd "$source"
     package=runtime/lockstepd
     [[ ! -d server/lockstepd ]] || package=server/lockstepd
-    # These commits were released for g++ 12, and GCC 16 does not compile them.
+    # These commits were released for g++ 12. GCC 16 does not compile 72a09da2.
     bazel build --repo_env=CC=gcc-12 "//$package"
     cp "bazel-bin/$package/lockstepd" "$release/"
     bazel clean --expunge
