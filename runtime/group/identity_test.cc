@@ -223,6 +223,47 @@ TEST_P(ForkedLearnerTest, ALearnerThatHasFollowedACopyOfARemovedSoleVoterDoesNot
   EXPECT_EQ(Read(5, "paid").reply, "yes");
 }
 
+// The parameter says whether another node has run under the real voter's id in the copy's history.
+class ReusedIdTest : public IdentityTest, public testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Twin, ReusedIdTest, testing::Bool());
+
+TEST_P(ReusedIdTest, ACopyOfARemovedSoleVoterThatAddsItsSuccessorsIdDoesNotDisturbIt) {
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  const MemoryDisk older = disks_[4].Durable();
+  Join(4, 5);
+  ASSERT_EQ(Await([&](const AnswerDone& done) { At(4).Remove(Id(4), done); }), absl::OkStatus());
+  clock_.Advance(5 * kSecond);
+  ASSERT_EQ(Propose(5, "paid=yes").status, absl::OkStatus());
+  const Term term = At(5).state().current_term;
+  LosePower(4);
+  LosePower(5);
+  const MemoryDisk real = std::exchange(disks_[5], MemoryDisk());
+  disks_[4] = older.Clone();
+  // The copy overtakes the real history in its term, its log and its configuration.
+  for (int starts = 0; starts < 5; ++starts) {
+    Start(4);
+    clock_.Advance(3 * kSecond);
+    for (int i = 0; i < 5; ++i) ASSERT_EQ(Put(4), absl::OkStatus());
+  }
+  if (GetParam()) {
+    Start(5);
+    ASSERT_EQ(Add(4, 5, AddressOf(5)), absl::OkStatus());
+  } else {
+    const ConfigurationChange change{{{ChangeKind::kAddLearner, Id(5)}}, Transition::kAuto, {{Id(5), AddressOf(5)}}};
+    ASSERT_TRUE(At(4).ChangeConfiguration(change, [](const Answer&) {}).ok());
+  }
+  clock_.Advance(3 * kSecond);
+  LosePower(5);
+  disks_[5] = real.Clone();
+  Start(5);
+  clock_.Advance(10 * kSecond);
+  ASSERT_EQ(ProcessOf(5).stopped, absl::OkStatus());
+  EXPECT_EQ(At(5).state().current_term, term + 1);
+  EXPECT_EQ(Read(5, "paid").reply, "yes");
+  EXPECT_EQ(Put(5), absl::OkStatus());
+}
+
 TEST_F(IdentityTest, ARemovalThatWasNeverCommittedDoesNotStopASoleVoter) {
   Bootstrap();
   ASSERT_EQ(Put(1), absl::OkStatus());

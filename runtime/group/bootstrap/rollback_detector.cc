@@ -1,17 +1,14 @@
 #include "runtime/group/bootstrap/rollback_detector.h"
 
 #include <algorithm>
-#include <array>
-#include <ranges>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "core/check.h"
+#include "runtime/group/bootstrap/removal.h"
 #include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/machine/epoch.h"
 
@@ -42,10 +39,7 @@ constexpr std::string_view kPositionRequestToEarlierRelease = "?\n";
 // The payload is the sender's standing. It precedes each roster until the sender has taken part. The prefix makes
 // releases without a census ignore it.
 constexpr std::string_view kStanding = "?\nstanding, format 1: ";
-// The sender has known the receiver as a member, and is now a voter of a configuration that lacks it. The payload has
-// the identities of the group and the receiver, the index of that configuration, and the term of the sender's last
-// entry. Unlike the receiver's last position, all of that survives every loss of power. The prefix makes earlier
-// releases ignore it.
+// The payload is the result of removal::EncodeAbsence. The prefix makes earlier releases ignore it.
 constexpr std::string_view kAbsence = "?\nabsence, format 1: ";
 
 roster::Extent ExtentOf(const State& state) { return {state.current_term, state.log.last_index()}; }
@@ -65,32 +59,6 @@ absl::Status OlderLogError(Index last, Index committed) {
       " was committed. Restore the newest files, or remove this member from the cluster and add it again. If it is the "
       "only member and you accept the loss of writes, delete '",
       kName, "' and 'refused'"));
-}
-
-// Returns true if the node with `state` is a voter of a configuration that lacks `other`.
-bool VotesWithout(const State& state, NodeId other) {
-  return state.configuration().IsVoter(state.id) && !state.configuration().IsMember(other);
-}
-
-// Returns DataLoss if `absence`, the payload of a kAbsence from `source`, proves that a sole voter is an older copy.
-// A sole voter stores every entry before it is committed, so it cannot miss the change that begins its removal. Later
-// terms or entries prove nothing, because a learner may have them from an older copy of a former sole voter.
-absl::Status CheckAbsence(const State& state, const roster::Roster& mine, NodeId source, std::string_view absence) {
-  if (!IsSoleVoter(state) || !state.configuration().IsMember(source)) return absl::OkStatus();
-  const std::vector<std::string> words = absl::StrSplit(std::string(absence), ' ');
-  std::array<uint64_t, 4> numbers{};
-  const auto parse = [&](size_t i) { return absl::SimpleAtoi(words[i], &numbers[i]); };
-  if (words.size() != numbers.size() || !std::ranges::all_of(std::views::iota(0UZ, numbers.size()), parse))
-    return absl::InvalidArgumentError(absl::StrCat("the handshake of node ", ToString(source), " is malformed"));
-  const auto [group, identity, index, last_term] = numbers;
-  if (group == 0 || group != mine.group || identity != mine.Find(state.id).identity.value) return absl::OkStatus();
-  const Index own = state.log.configuration().index;
-  // A deposed leader may have any configuration at any index, but only in an earlier term than this node's.
-  const bool is_later = index > own && last_term >= state.log.TermAt(std::max(own, state.log.base_index()));
-  if (!is_later) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(
-      "these files are an older copy of a removed member: they make it the only voter, but node ", ToString(source),
-      " is a voter of the later configuration at index ", index, ", which lacks it. Do not start this member again"));
 }
 
 }  // namespace
@@ -402,10 +370,9 @@ void RollbackDetector::Greet(NodeId dest, bool asks) {
   const State& state = host_.state();
   Contact& contact = contacts_[dest];
   contact.was_asked = contact.was_asked || asks;
-  if (VotesWithout(state, dest) && roster_.Find(dest).seen != AcknowledgedPosition()) {
+  if (removal::HasRemoved(state, roster_, dest)) {
     host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
-                         absl::StrCat(std::string(kAbsence), roster_.group, " ", roster_.Find(dest).identity.value, " ",
-                                      state.log.configuration().index, " ", state.log.last_term()));
+                         std::string(kAbsence) + removal::EncodeAbsence(state, roster_, dest));
   }
   if (takes_census_ && !HasTakenPart()) {
     host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
@@ -440,7 +407,7 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
     return;
   }
   if (bytes.starts_with(kAbsence)) {
-    const absl::Status verdict = CheckAbsence(host_.state(), roster_, source, bytes.substr(kAbsence.size()));
+    const absl::Status verdict = removal::CheckAbsence(host_.state(), roster_, source, bytes.substr(kAbsence.size()));
     if (absl::IsInvalidArgument(verdict)) callbacks_.news(verdict);
     if (!absl::IsDataLoss(verdict) || refused_ || may_vote_twice_) return;
     SayRefused(source);
@@ -491,10 +458,18 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   const roster::Extent before = contact.was_admitted ? now : at_start_.value_or(now);
   absl::Status verdict = roster::Compare(state.id, roster_, before, now, source, theirs);
   if (absl::IsDataLoss(verdict) && may_vote_twice_) verdict = absl::OkStatus();
+  // A removed member knows no more of this node than the remaining ones, unless it has another history.
+  const bool is_disbelieved = absl::IsDataLoss(verdict) && removal::HasRemoved(state, roster_, source);
+  if (is_disbelieved) {
+    verdict = absl::FailedPreconditionError(
+        absl::StrCat("node ", ToString(source),
+                     " has been removed, but runs with another history of this cluster, as on an older copy of its "
+                     "files. Stop it: this cluster lacks the writes that it has acknowledged since"));
+  }
   contact.needs_answer = absl::IsUnavailable(verdict);
   contact.is_admitted = verdict.ok();
   const bool is_news = std::exchange(contact.objection, verdict) != verdict;
-  NoteClaims(theirs.Find(state.id));
+  if (!is_disbelieved) NoteClaims(theirs.Find(state.id));
   if (absl::IsDataLoss(verdict) && !BeginCensus(source, theirs, verdict)) {
     SayRefused(source);
     return Refuse(verdict);
@@ -513,7 +488,7 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   const std::pair known(roster_.group, roster_.Find(source).identity);
   const AcknowledgedPosition seen = roster_.Find(source).seen;
   // A stranger may be of another history of the group, and must not come to pass for a former member.
-  if (VotesWithout(state, source) && seen == AcknowledgedPosition()) {
+  if (removal::IsStranger(state, roster_, source)) {
     contact.needs_answer = true;
   } else {
     unsaved_ = roster::Absorb(state.id, roster_, source, theirs) || unsaved_;
