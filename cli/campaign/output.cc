@@ -46,7 +46,9 @@ void CampaignOutput::AddOptions(CLI::App& app) {
   app.add_option("--junit", junit_,
                  "Also write a JUnit XML report to this file, with a test case for each violated property");
   app.add_flag("--json", json_, "Print the summary as one JSON object instead of text");
-  app.add_flag("--counters", counters_, "Print how often each action, fault and goal occurred, instead of an overview");
+  app.add_flag("--counters", counters_,
+               "Print how often each action, fault, goal and promise was exercised, and each excuse of a check was "
+               "taken, instead of an overview");
   app.add_flag("--no-color", no_color_, "Disable coloured output");
 }
 
