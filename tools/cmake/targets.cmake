@@ -87,7 +87,7 @@ lockstep_library(lockstep.runtime.peers.peers
 lockstep_library(lockstep.runtime.group.bootstrap.bootstrap
   DIRECTORY runtime/group/bootstrap
   SOURCES acknowledged_position.cc ancestry.cc census.cc founder.cc founding.cc founding_text.cc removal.cc
-    rollback_census.cc rollback_detector.cc roster.cc
+    rollback_census.cc rollback_detector.cc rollback_handshake.cc roster.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.runtime)
@@ -755,35 +755,35 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/group/bootstrap/founding.cc runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
     runtime/group/bootstrap/position_store.h runtime/group/bootstrap/removal.cc runtime/group/bootstrap/removal.h
     runtime/group/bootstrap/rollback_census.cc runtime/group/bootstrap/rollback_detector.cc
-    runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h
-    runtime/group/bootstrap/sole_voter.h runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h
-    runtime/group/clients/call_admission.cc runtime/group/clients/call_admission.h
-    runtime/group/clients/client_addresses.cc runtime/group/clients/client_addresses.h
-    runtime/group/clients/client_port.cc runtime/group/clients/client_port.h runtime/group/clients/client_protocol.cc
-    runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h runtime/machine/epoch.h
-    runtime/machine/exceptions.h runtime/machine/file_machine.cc runtime/machine/file_machine.h
-    runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc runtime/machine/map_machine.h
-    runtime/machine/position_row.h runtime/machine/rest_of_source.h runtime/machine/retired.h
-    runtime/machine/session_format.cc runtime/machine/session_format.h runtime/machine/sessions.cc
-    runtime/machine/sessions.h runtime/machine/state_machine.h runtime/machine/text_source.h
-    runtime/memory/background_work.h runtime/memory/memory_clock.cc runtime/memory/memory_clock.h
-    runtime/memory/memory_entropy.h runtime/memory/memory_files.cc runtime/memory/memory_files.h
-    runtime/memory/memory_log.cc runtime/memory/memory_log.h runtime/memory/memory_messages.h
-    runtime/memory/memory_network.cc runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc
-    runtime/memory/memory_snapshots.h runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h
-    runtime/multi/data_disk.h runtime/multi/environment.h runtime/multi/forwarding_transport.h
-    runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h runtime/multi/group_set_options.cc
-    runtime/multi/group_set_options.h runtime/multi/inventory.cc runtime/multi/inventory.h runtime/multi/kind_guard.cc
-    runtime/multi/kind_guard.h runtime/multi/log_budget.cc runtime/multi/log_budget.h runtime/multi/majority.h
-    runtime/multi/process_directory.cc runtime/multi/process_directory.h runtime/multi/replica.cc
-    runtime/multi/replica.h runtime/multi/replica_files.cc runtime/multi/replica_files.h
-    runtime/multi/replica_machine.h runtime/multi/replica_records.cc runtime/multi/replica_records.h
-    runtime/multi/replica_recovery.cc runtime/multi/replica_removal.cc runtime/multi/replica_table.cc
-    runtime/multi/replica_table.h runtime/multi/rival_watch.cc runtime/multi/rival_watch.h
-    runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h runtime/multi/transport_of.h
-    runtime/multi/admin/admin_options.h runtime/multi/admin/admin_protocol.cc runtime/multi/admin/admin_protocol.h
-    runtime/multi/admin/admin_service.cc runtime/multi/admin/admin_service.h runtime/multi/admin/reports.h
-    runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
+    runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/rollback_handshake.cc
+    runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h runtime/group/bootstrap/sole_voter.h
+    runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h runtime/group/clients/call_admission.cc
+    runtime/group/clients/call_admission.h runtime/group/clients/client_addresses.cc
+    runtime/group/clients/client_addresses.h runtime/group/clients/client_port.cc runtime/group/clients/client_port.h
+    runtime/group/clients/client_protocol.cc runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h
+    runtime/machine/epoch.h runtime/machine/exceptions.h runtime/machine/file_machine.cc
+    runtime/machine/file_machine.h runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc
+    runtime/machine/map_machine.h runtime/machine/position_row.h runtime/machine/rest_of_source.h
+    runtime/machine/retired.h runtime/machine/session_format.cc runtime/machine/session_format.h
+    runtime/machine/sessions.cc runtime/machine/sessions.h runtime/machine/state_machine.h
+    runtime/machine/text_source.h runtime/memory/background_work.h runtime/memory/memory_clock.cc
+    runtime/memory/memory_clock.h runtime/memory/memory_entropy.h runtime/memory/memory_files.cc
+    runtime/memory/memory_files.h runtime/memory/memory_log.cc runtime/memory/memory_log.h
+    runtime/memory/memory_messages.h runtime/memory/memory_network.cc runtime/memory/memory_network.h
+    runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h runtime/multi/bulk_identity.cc
+    runtime/multi/bulk_identity.h runtime/multi/data_disk.h runtime/multi/environment.h
+    runtime/multi/forwarding_transport.h runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h
+    runtime/multi/group_set_options.cc runtime/multi/group_set_options.h runtime/multi/inventory.cc
+    runtime/multi/inventory.h runtime/multi/kind_guard.cc runtime/multi/kind_guard.h runtime/multi/log_budget.cc
+    runtime/multi/log_budget.h runtime/multi/majority.h runtime/multi/process_directory.cc
+    runtime/multi/process_directory.h runtime/multi/replica.cc runtime/multi/replica.h runtime/multi/replica_files.cc
+    runtime/multi/replica_files.h runtime/multi/replica_machine.h runtime/multi/replica_records.cc
+    runtime/multi/replica_records.h runtime/multi/replica_recovery.cc runtime/multi/replica_removal.cc
+    runtime/multi/replica_table.cc runtime/multi/replica_table.h runtime/multi/rival_watch.cc
+    runtime/multi/rival_watch.h runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h
+    runtime/multi/transport_of.h runtime/multi/admin/admin_options.h runtime/multi/admin/admin_protocol.cc
+    runtime/multi/admin/admin_protocol.h runtime/multi/admin/admin_service.cc runtime/multi/admin/admin_service.h
+    runtime/multi/admin/reports.h runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
     runtime/multi/placement/placement.cc runtime/multi/placement/placement.h runtime/multi/placement/replica_mover.cc
     runtime/multi/placement/replica_mover.h runtime/multi/placement/replica_rebuilder.cc
     runtime/multi/placement/replica_rebuilder.h runtime/multi/transport/catch_up_limiter.cc

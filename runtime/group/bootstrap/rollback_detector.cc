@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
-#include "runtime/group/bootstrap/removal.h"
 #include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/machine/epoch.h"
 
@@ -24,25 +23,6 @@ constexpr int kPollsPerSave = 10;
 constexpr size_t kOutsidersMax = 64;
 // A node keeps this many of its runs once every member has checked it. Until then, any run may be the proof of a loss.
 constexpr size_t kCheckedRunsMax = 16;
-
-// The first byte of a message is its kind. Earlier releases ignore the first two kinds.
-constexpr char kRosterRequest = 'R';  // The payload is the sender's roster. The receiver answers with its own.
-constexpr char kRosterReport = 'r';   // The payload is the sender's roster.
-constexpr char kRefused = '-';        // The sender is stopping, because the receiver has proved that it has forgotten.
-// This note stops a former member after a forced restart, even if one of the two knows no ancestry.
-constexpr std::string_view kSuperseded = "\1superseded";
-// Earlier releases exchange only the receiver's position, in these two kinds.
-constexpr std::string_view kPositionRequest = "?";
-constexpr std::string_view kPositionResponse = "!";
-// Earlier releases skip the empty line and answer. This release ignores the message, and answers the roster instead.
-constexpr std::string_view kPositionRequestToEarlierRelease = "?\n";
-// The payload is the sender's standing. It precedes each roster until the sender has taken part. The prefix makes
-// releases without a census ignore it.
-constexpr std::string_view kStanding = "?\nstanding, format 1: ";
-// The payload is the result of removal::EncodeAbsence. The prefix makes earlier releases ignore it.
-constexpr std::string_view kAbsence = "?\nabsence, format 1: ";
-
-roster::Extent ExtentOf(const State& state) { return {state.current_term, state.log.last_index()}; }
 
 // Records in `roster` how far its owner's log is committed and durable, so that a start notices an older log without
 // any peer. Returns true if `roster` changed.
@@ -136,7 +116,7 @@ void RollbackDetector::Guard(const Guarded& guarded) {
   const bool has_skipped_bootstrap = founding.disks.empty() && founding.founders.IsMember(state.id);
   roster_.replaces = guarded.may_vote_twice || has_skipped_bootstrap;
   may_vote_twice_ = guarded.may_vote_twice;
-  at_start_ = ExtentOf(state);
+  at_start_ = roster::Extent{state.current_term, state.log.last_index()};
   // If the operator accepts that this node may have forgotten, the peers must not hold its earlier runs against it.
   if (may_vote_twice_) roster_.runs.clear();
   if (may_vote_twice_) roster_.rollback = {};
@@ -362,145 +342,6 @@ void RollbackDetector::Flush() {
   if (ReplaceFile(host_.files, "", kLastName, text).ok() && host_.files.Rename(kLastName, kName).ok()) {
     host_.files.SyncDirectory("").IgnoreError();
   }
-}
-
-// ---- The handshake -------------------------------------------------------------------------------------
-
-void RollbackDetector::Greet(NodeId dest, bool asks) {
-  const State& state = host_.state();
-  Contact& contact = contacts_[dest];
-  contact.was_asked = contact.was_asked || asks;
-  if (removal::HasRemoved(state, roster_, dest)) {
-    host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
-                         std::string(kAbsence) + removal::EncodeAbsence(state, roster_, dest));
-  }
-  if (takes_census_ && !HasTakenPart()) {
-    host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
-                         std::string(kStanding) + census::Encode(OwnStanding()));
-  }
-  roster::Roster told{.group = roster_.group, .replaces = roster_.replaces, .ancestry = roster_.ancestry};
-  for (const auto& [node, entry] : roster_.members) {
-    if (node == dest || node == state.id || state.configuration().IsMember(node)) told.members.emplace(node, entry);
-  }
-  if (const auto own = told.members.find(state.id); own != told.members.end()) own->second.heard = {};
-  // Until this node has admitted the peer, the peer must see only positions of earlier runs.
-  if (contact.is_admitted) {
-    roster::Entry& own = told.members[state.id];
-    own.seen = roster::PositionOf(state);
-    if (has_stored_run_) own.sighting = {roster_.runs.back().id, own.seen};
-  }
-  host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
-                       (asks ? kRosterRequest : kRosterReport) + roster::Encode(told));
-  if (asks) SendPosition(dest, kPositionRequestToEarlierRelease);
-}
-
-void RollbackDetector::SendPosition(NodeId dest, std::string_view prefix) {
-  host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
-                       std::string(prefix) + ToText(AcknowledgedPositions{{dest, roster_.Find(dest).heard}}));
-}
-
-void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
-  std::optional<census::Standing> standing = std::exchange(contacts_[source].announced, std::nullopt);
-  if (bytes.starts_with(kStanding)) {
-    if (auto told = census::Decode(bytes.substr(kStanding.size())); told.ok())
-      contacts_[source].announced = *std::move(told);
-    return;
-  }
-  if (bytes.starts_with(kAbsence)) {
-    const absl::Status verdict = removal::CheckAbsence(host_.state(), roster_, source, bytes.substr(kAbsence.size()));
-    if (absl::IsInvalidArgument(verdict)) callbacks_.news(verdict);
-    if (!absl::IsDataLoss(verdict) || refused_ || may_vote_twice_) return;
-    SayRefused(source);
-    return Refuse(verdict);
-  }
-  if (bytes.empty() || refused_ || is_inheriting_ || bytes.starts_with(kPositionRequestToEarlierRelease)) return;
-  if (bytes == kSuperseded && callbacks_.superseded != nullptr) return callbacks_.superseded(source);
-  if (bytes[0] == kRefused) {
-    if (phase_ == Phase::kWaiting && host_.state().configuration().IsMember(source))
-      GiveUpCensus(absl::StrCat("node ", ToString(source), " has stopped"));
-    return callbacks_.news(absl::DataLossError(absl::StrCat(
-        "node ", ToString(source), " was started with an older copy of its files or without them, and has stopped")));
-  }
-  const absl::StatusOr<roster::Roster> theirs = roster::Decode(bytes.substr(1));
-  if (!theirs.ok()) {
-    return callbacks_.news({theirs.status().code(),
-                            absl::StrCat("the handshake of node ", ToString(source), ": ", theirs.status().message())});
-  }
-  LearnAsLeader();
-  const bool was_admitted = contacts_[source].is_admitted;
-  contacts_[source].standing = std::move(standing);
-  Hear(source, *theirs);
-  if (refused_) return;
-  if (absl::IsAborted(contacts_[source].objection) && callbacks_.superseded != nullptr)
-    return callbacks_.superseded(source);
-  if (roster::IsFormerMember(host_.state().id, roster_, *theirs)) {
-    return host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, source, kSuperseded);
-  }
-  if (bytes.starts_with(kPositionRequest)) return SendPosition(source, kPositionResponse);
-  const bool is_admitted_now = !was_admitted && contacts_[source].is_admitted;
-  if (bytes[0] == kRosterRequest || is_admitted_now) Greet(source, /*asks=*/false);
-  ContinueCensus();
-}
-
-void RollbackDetector::SayRefused(NodeId dest) {
-  host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest, std::string(1, kRefused));
-}
-
-void RollbackDetector::Refuse(const absl::Status& why) {
-  if (!std::exchange(refused_, true)) refuse_timer_.Set(0, [this, why] { callbacks_.refused(why); });
-}
-
-// The sender need not be in this node's configuration: an older copy does not know the members that joined later.
-void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
-  const State& state = host_.state();
-  Contact& contact = contacts_[source];
-  const roster::Extent now = ExtentOf(state);
-  const roster::Extent before = contact.was_admitted ? now : at_start_.value_or(now);
-  absl::Status verdict = roster::Compare(state.id, roster_, before, now, source, theirs);
-  if (absl::IsDataLoss(verdict) && may_vote_twice_) verdict = absl::OkStatus();
-  // A removed member knows no more of this node than the remaining ones, unless it has another history.
-  const bool is_disbelieved = absl::IsDataLoss(verdict) && removal::HasRemoved(state, roster_, source);
-  if (is_disbelieved) {
-    verdict = absl::FailedPreconditionError(
-        absl::StrCat("node ", ToString(source),
-                     " has been removed, but runs with another history of this cluster, as on an older copy of its "
-                     "files. Stop it: this cluster lacks the writes that it has acknowledged since"));
-  }
-  contact.needs_answer = absl::IsUnavailable(verdict);
-  contact.is_admitted = verdict.ok();
-  const bool is_news = std::exchange(contact.objection, verdict) != verdict;
-  if (!is_disbelieved) NoteClaims(theirs.Find(state.id));
-  if (absl::IsDataLoss(verdict) && !BeginCensus(source, theirs, verdict)) {
-    SayRefused(source);
-    return Refuse(verdict);
-  }
-  if (phase_ != Phase::kTakingPart) {
-    contact.is_admitted = false;
-    return;
-  }
-  if (absl::IsUnavailable(verdict) && roster::MayInherit(roster_, now, theirs)) return Inherit(source, theirs);
-  if (!verdict.ok()) {
-    if (is_news && absl::IsFailedPrecondition(verdict)) callbacks_.news(verdict);
-    return;
-  }
-  contact.was_admitted = true;
-  contact.identity = theirs.Find(source).identity;
-  const std::pair known(roster_.group, roster_.Find(source).identity);
-  const AcknowledgedPosition seen = roster_.Find(source).seen;
-  // A stranger may be of another history of the group, and must not come to pass for a former member.
-  if (removal::IsStranger(state, roster_, source)) {
-    contact.needs_answer = true;
-  } else {
-    unsaved_ = roster::Absorb(state.id, roster_, source, theirs) || unsaved_;
-  }
-  const AcknowledgedPosition shown = roster_.Find(source).seen;
-  if (takes_census_ && shown.index != 0 && (shown.term > seen.term || seen.index == 0)) SaveAtOnce();
-  const bool is_new_run = !roster_.runs.empty() && std::exchange(roster_.runs.back().id.nonce, nonce_) == 0;
-  unsaved_ = unsaved_ || is_new_run;
-  // A new identity or run is saved at once, and a new position with the next periodic save.
-  if (!is_new_run && known == std::pair(roster_.group, roster_.Find(source).identity)) return;
-  polls_until_save_ = 0;
-  Save();
 }
 
 }  // namespace lockstep::runtime
