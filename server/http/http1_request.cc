@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "server/http/grpc_format.h"
 #include "server/http/websocket.h"
 
 namespace lockstep::runtime {
@@ -101,6 +102,7 @@ absl::StatusOr<Http1Request> InterpretRequest(const Http1Message& head, const Ht
   request.token = Header(head, "authorization");
   if (request.token.empty()) request.token = Header(head, "token");
   request.has_leader = Header(head, "grpc-metadata-hasleader") == "true" || Header(head, "hasleader") == "true";
+  request.timeout_micros = ParseGrpcTimeout(Header(head, "grpc-timeout"));
   out.expects_continue = head.is_http_1_1 && absl::EqualsIgnoreCase(Header(head, "expect"), "100-continue");
   if (absl::Status status = ReadTarget(head.target, request); !status.ok()) return status;
   if (head.upgrade && head.is_http_1_1 && head.method == "GET" &&

@@ -226,7 +226,8 @@ void Http2Call::AskForPage() {
                             .origin = origin_,
                             .encrypted = session_->encrypted(),
                             .token = metadata_.token,
-                            .has_leader = metadata_.has_leader};
+                            .has_leader = metadata_.has_leader,
+                            .timeout_micros = metadata_.timeout_micros};
   request_bytes_ = request.body.size();
   OnRequestArrived();
   UpdateCharge();

@@ -3,6 +3,7 @@
 #define LOCKSTEP_SERVER_HTTP_HTTP_PAGES_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -24,6 +25,7 @@ struct HttpRequest {
   std::string token;          // What the client says who it is: "Authorization", or "Token".
   bool is_websocket = false;  // The request is a valid WebSocket handshake.
   bool has_leader = false;    // The request has the header "Hasleader: true" or "Grpc-Metadata-Hasleader: true".
+  std::optional<int64_t> timeout_micros{};  // This is the value of the header "Grpc-Timeout".
 };
 
 struct HttpResponse {

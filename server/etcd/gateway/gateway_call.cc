@@ -49,6 +49,14 @@ void GatewayCall::Begin(const HttpRequest& request, HttpService* counted) {
   // certificate on behalf of any web page.
   metadata_.token = request.token;
   metadata_.has_leader = request.has_leader;
+  metadata_.timeout_micros = request.timeout_micros;
+  if (request.timeout_micros.has_value()) {
+    deadline_.Set(*request.timeout_micros, [this] {
+      const std::shared_ptr<GatewayCall> self = shared_from_this();
+      Abort({RpcCode::kDeadlineExceeded, "context deadline exceeded"});
+      Advance();
+    });
+  }
   is_websocket_ = expects_input_ = request.is_websocket;
   reply_->Listen([self = shared_from_this()] { self->Advance(); },
                  [self = shared_from_this()] {
@@ -205,6 +213,7 @@ void GatewayCall::Abort(RpcStatus status) {
 
 void GatewayCall::Close() {
   is_closed_ = true;
+  deadline_.Stop();
   meter_.Close(status_.value_or(RpcStatus()));
   stream_.reset();
   std::exchange(requests_, {});

@@ -78,6 +78,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   mutable MemoryCharge output_;
   RpcMetadata metadata_;
   CallMeter meter_;
+  Timer deadline_{scheduler_};
   bool is_websocket_ = false;
 
   RequestBuffer requests_;

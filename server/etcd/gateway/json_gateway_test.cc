@@ -170,6 +170,29 @@ TEST_F(JsonGatewayTest, ErrorsHaveCodeTextAndStatus) {
   EXPECT_FALSE(gateway.Serve({.method = "GET", .path = "/v2/keys", .query = {}, .body = {}}, nullptr));
 }
 
+TEST_F(JsonGatewayTest, ACallEndsAtItsTimeout) {
+  const auto client = std::make_shared<Client>();
+  gateway.Serve({.method = "POST", .path = "/v3/kv/range", .body = R"({"key":"bGF0ZXI="})", .timeout_micros = 300},
+                client);
+  clock.Advance(299);
+  EXPECT_EQ(kept->metadata().timeout_micros, 300);
+  EXPECT_FALSE(client->ended);
+  clock.Advance(1);
+  EXPECT_TRUE(kept->ended());
+  EXPECT_EQ(client->first.status, 504);
+  EXPECT_EQ(client->body, R"({"error":"context deadline exceeded","message":"context deadline exceeded","code":4})");
+}
+
+TEST_F(JsonGatewayTest, AStreamEndsAtItsTimeout) {
+  const auto client = std::make_shared<Client>();
+  gateway.Serve({.method = "POST", .path = "/v3/watch", .body = "{}", .timeout_micros = 300}, client);
+  SendEvent("a");
+  clock.Advance(300);
+  EXPECT_EQ(log.back(), "ended");
+  EXPECT_TRUE(client->ended);
+  EXPECT_TRUE(client->body.contains("context deadline exceeded")) << client->body;
+}
+
 TEST_F(JsonGatewayTest, AStreamGoesOnLineByLineUntilItsClientLeaves) {
   const auto client = Post("/v3/watch", R"({"create_request":{"key":"YQ=="}} {"create_request":{"key":"Yn0="}})");
   EXPECT_EQ(log, (std::vector<std::string>{"watch a", "watch b}", "half closed"}));
