@@ -1,5 +1,6 @@
 #include "server/member/member_monitor.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -18,6 +19,8 @@ constexpr int64_t kAskEveryMicros = 2'000'000;
 constexpr int64_t kLeavePollMicros = 100'000;
 constexpr int64_t kForgetMicros = 10'000'000;
 constexpr size_t kFallbacksMax = 8;
+// Until this many pages have shown its removal, a node has time to hear of it from a member that passes its handshake.
+constexpr int kPagesPerRemoval = 3;
 
 // Returns the first of a member's `urls`, which is tried first.
 template <typename Urls>
@@ -81,10 +84,11 @@ absl::Status MemberMonitor::StoreAddresses() {
 
 void MemberMonitor::UpdateAddresses() {
   const auto& members = book_.table();
-  // Member ids are assigned in increasing order. A member that is missing from the table has therefore been
-  // removed if the table contains a higher id.
+  // Members are numbered in increasing order. A member that is missing from the table has therefore been removed if
+  // the table contains a higher number.
   const auto has_left = [&](NodeId id) {
-    return !members.contains(MemberOf(id)) && !members.empty() && members.rbegin()->first > MemberOf(id);
+    const auto is_later = [id](const auto& member) { return kvsm::NumberOf(member.first) > id.number; };
+    return !members.contains(MemberOf(id)) && std::ranges::any_of(members, is_later);
   };
   std::map<NodeId, std::string> addresses;
   has_postponed_ = false;
@@ -150,12 +154,15 @@ void MemberMonitor::ForgetLater(NodeId member) {
 void MemberMonitor::LeaveWhenRemoved() {
   const State& state = node_.state();
   const bool is_committed =
-      is_removal_confirmed_ || !MayBeNeeded(state, book_.record().self) || !node_.status().removed.ok();
+      removal_pages_ >= kPagesPerRemoval || !MayBeNeeded(state, book_.record().self) || !node_.status().removed.ok();
   if (!is_committed || state.role == Role::kLeader) {
     return leave_timer_.Set(kLeavePollMicros, [this] { LeaveWhenRemoved(); });
   }
   leave_timer_.Set(kLeavePollMicros, [this] {
-    book_.KeepRemoval().IgnoreError();  // Without the record, the next start learns of the removal from the others.
+    // A page may come from an older copy of the cluster, which the node's handshake would have refused. Without the
+    // record, the next start asks the others again.
+    const bool is_proven = (was_listed_ && !book_.IsListed()) || !node_.status().removed.ok();
+    if (is_proven) book_.KeepRemoval().IgnoreError();
     removed_(WithRemedy(absl::CancelledError("this member has been removed from the cluster"),
                         {Remedy::Action::kAddMember}));
   });
@@ -170,7 +177,10 @@ void MemberMonitor::Begin() {
     UpdateAddresses();
   }
   if (!address_timer_.is_set()) TryOtherAddresses();
-  if (services_.figures().has_leader) return;
+  if (services_.figures().has_leader) {
+    removal_pages_ = 0;
+    return;
+  }
   peers_.LogUnreachableVoters(node_.state().log.configuration().configuration, book_.record().self);
   if (members_request_ == nullptr) AskWhetherMember();
 }
@@ -234,7 +244,7 @@ void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   AddNewMemberAddresses(*page);
   // Nobody can remove a sole voter without it, so such a page comes from another history of the cluster.
   if (IsSoleVoter(node_.state()) || !ShowsRemoval(*page, MemberOf(book_.record().self))) return;
-  is_removal_confirmed_ = true;
+  ++removal_pages_;
   LeaveWhenRemoved();
 }
 

@@ -69,9 +69,9 @@ class MemberMonitor {
   Group& node_;
   const std::function<void(const absl::Status&)> removed_;
   Lifetime lifetime_;
-  bool was_listed_ = false;            // The flag is set once this member has appeared in the member table.
-  bool is_removal_confirmed_ = false;  // The flag is set once another member has reported this one's removal.
-  bool has_failed_to_store_ = false;   // If true, the last write of the addresses failed, which has been logged.
+  bool was_listed_ = false;           // The flag is set once this member has appeared in the member table.
+  int removal_pages_ = 0;             // This many pages have shown this member's removal since it last knew a leader.
+  bool has_failed_to_store_ = false;  // If true, the last write of the addresses failed, which has been logged.
   // If true, an address that differs from the member table is kept for now, and must be compared again.
   bool has_postponed_ = false;
   std::unique_ptr<HttpGet> members_request_;

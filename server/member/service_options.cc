@@ -78,6 +78,7 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
     }
   }
   options.learners_max = settings.learners_max;
+  options.draws_member_ids = true;
   options.txn_operations_max = settings.transaction_operations_max;
   options.request_bytes_max = settings.request_bytes_max;
   options.watch_bytes_max = settings.watch_bytes_max;

@@ -1,7 +1,7 @@
 // This header defines what a group believes of the members that it has removed.
 //
 // An older copy of a removed sole voter needs no peer, so it can begin a second history of the group. That history has
-// its own terms, entries and members, and may give the ids of real members to others. It must not harm the real one:
+// its own terms, entries and members. Where operators choose the ids, it may give those of real members to others:
 //
 //     a voter tells a member that it has removed of its absence    a sole voter with an earlier configuration stops
 //     a removed member says that a voter has forgotten             the voter refuses it, and goes on

@@ -306,12 +306,24 @@ void ClusterService::Add(const etcdserverpb::MemberAddRequest& request, Done don
   Member member;
   *member.mutable_peerurls() = request.peerurls();
   member.set_islearner(request.islearner());
-  if (member.islearner()) return ChangeTable(ChangeMember::ADD, member, std::move(done));
+  if (member.islearner()) return Admit(member, std::move(done));
   HearVoters(done, [this, member, done] {
     const Error error = MayAddVoter();
     if (error != Error::kNone) return done(StatusOf(error), "");
-    ChangeTable(ChangeMember::ADD, member, done);
+    Admit(member, done);
   });
+}
+
+// The table has every addition of earlier terms, and every one of this term whose outcome is known.
+void ClusterService::Admit(Member member, Done done) {
+  if (!context_.options.draws_member_ids) return ChangeTable(ChangeMember::ADD, member, std::move(done));
+  const uint32_t number = std::max(context_.keys().members().last_number(), doubtful_number_) + 1;
+  member.set_id(NewMemberId(number, context_.options.entropy->Draw()));
+  ChangeTable(ChangeMember::ADD, member,
+              [this, number, done = std::move(done)](const RpcStatus& status, std::string_view response) {
+                if (!status.ok() && status.code != RpcCode::kFailedPrecondition) doubtful_number_ = number;
+                done(status, response);
+              });
 }
 
 void ClusterService::Remove(const etcdserverpb::MemberRemoveRequest& request, Done done) {

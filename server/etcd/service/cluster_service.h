@@ -65,6 +65,8 @@ class ClusterService {
   void Begin(std::string_view method, const std::string& request, Done done);
   void BeginNext();
   void Add(const etcdserverpb::MemberAddRequest& request, Done done);
+  // Gives `member` its id, and adds it to the table.
+  void Admit(etcdserverpb::Member member, Done done);
   void Remove(const etcdserverpb::MemberRemoveRequest& request, Done done);
   void Update(const etcdserverpb::MemberUpdateRequest& request, Done done);
   void Promote(const etcdserverpb::MemberPromoteRequest& request, Done done);
@@ -114,6 +116,7 @@ class ClusterService {
   Timer reconcile_;
   Timer hearing_;
   uint64_t asked_round_ = 0;
+  uint32_t doubtful_number_ = 0;  // An addition with this number has an unknown outcome, so it may yet be applied.
 };
 
 }  // namespace lockstep::runtime

@@ -1,6 +1,9 @@
 // What operators ask: status, alarms, hashes, snapshots, leadership, members.
 #include <gtest/gtest.h>
 
+#include <ranges>
+#include <vector>
+
 #include "kvsm/api/cluster.pb.h"
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/maintenance.pb.h"
@@ -10,6 +13,7 @@
 #include "runtime/machine/text_source.h"
 #include "server/etcd/files/bbolt_reader.h"
 #include "server/etcd/files/etcd_state.h"
+#include "server/etcd/service/member_id.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
 namespace lockstep::runtime {
@@ -335,6 +339,46 @@ TEST_F(OperatorsTest, MembersAreAddedPromotedAndRemoved) {
   EXPECT_EQ(cluster.cluster().driver(leader).state().configuration().voters.size(), 3u);
   EXPECT_EQ(removed.members_size(), 3);
   Put("a", "1");
+}
+
+TEST_F(OperatorsTest, DrawnIdsNeverShareANumber) {
+  cluster.options.draws_member_ids = true;
+  cluster.options.learners_max = 3;
+  cluster.cluster().options.core.stalled_checks_max = 1000;
+  for (uint32_t node = 1; node <= 3; ++node) {
+    cluster.Stop(node);
+    cluster.Start(node);
+  }
+  cluster.clock().Advance(5'000'000);
+  leader = cluster.cluster().AwaitLeader();
+  const auto add = [this](int port) {
+    etcdserverpb::MemberAddRequest request = Joining("http://127.0.0.1:" + std::to_string(port));
+    request.set_islearner(true);
+    auto call = cluster.Begin(leader, "/etcdserverpb.Cluster/MemberAdd");
+    call->Write(request.SerializeAsString());
+    return call;
+  };
+  etcdserverpb::MemberAddResponse added;
+  EXPECT_EQ(cluster.Await(*add(2381), &added).text, "etcdserver: Peer URLs already exists");
+  ASSERT_TRUE(cluster.Await(*add(2384), &added).ok());
+  EXPECT_EQ(kvsm::NumberOf(added.member().id()), 4U) << "a refusal takes no number";
+  EXPECT_NE(added.member().id(), NewMemberId(4, 0));
+
+  // Both additions time out before the first is committed.
+  for (uint32_t node = 1; node <= 3; ++node) cluster.cluster().disk(node).delay = node == leader ? 200 : 30'000'000;
+  for (const int port : {2385, 2386}) EXPECT_EQ(cluster.Await(*add(port), &added).code, RpcCode::kUnavailable);
+  for (uint32_t node = 1; node <= 3; ++node) cluster.cluster().disk(node).delay = 200;
+  cluster.clock().Advance(60'000'000);
+  const auto numbers = cluster.keys(leader).members().all() | std::views::keys | std::views::transform(kvsm::NumberOf);
+  EXPECT_EQ(std::ranges::to<std::vector>(numbers), (std::vector<uint32_t>{1, 2, 3, 4, 5, 6}));
+}
+
+TEST(MemberIdTest, ALaterMemberHasAHigherIdWhateverIsDrawn) {
+  for (const uint32_t number : {1U, 2U, 4094U}) {
+    EXPECT_LT(NewMemberId(number, UINT64_MAX), NewMemberId(number + 1, 0));
+    EXPECT_LT(kvsm::MemberId(number, 0), NewMemberId(number + 1, 0));
+  }
+  EXPECT_EQ(NodeOf(NewMemberId(UINT32_MAX, UINT64_MAX)).number, UINT32_MAX);
 }
 
 // ---- A change is decided once it is in the table: whoever leads next carries it out.

@@ -96,6 +96,8 @@ struct ServiceOptions {
   uint32_t cluster_version_max = kvsm::kClusterVersionMax;
   // While this member leads, it admits this many learners. Each costs the leader as much bandwidth as a voter.
   uint32_t learners_max = 1;
+  // If true, the ids of the members that this one admits have a random part (member_id.h), which needs `entropy`.
+  bool draws_member_ids = false;
   // These control the corruption check. An interval of 0 turns the periodic check off; a short one is safe, because
   // hashing is rate-limited.
   bool checks_state_at_start = true;
