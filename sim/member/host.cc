@@ -155,6 +155,7 @@ void Host::Start() {
   const bool switches_engine = used_disk_engine_ == !line_.uses_disk_engine;
   const bool rewrites_directory = is_forcing_ || switches_engine || !restore_.is_done();
   if (!mistakes_.damage().has_value()) process()->DrawStartupFaults(rewrites_directory);
+  if (!mistakes_.damage().has_value()) process()->MaybeTakePort(program_->settings);
   if (is_forgetful()) process()->MarkAsForgetful();
   process_->tasks().RunAfter(0, [this] {
     if (!restore_.is_due()) return RunServer();
@@ -283,6 +284,8 @@ void Host::OnFailure(const absl::Status& why) {
     context_.Reach(Goal::kFullDiskFailedStart);
   } else if (process()->has_failed_stat() && state() == nullptr) {
     context_.Reach(Goal::kStatFailureRefused);
+  } else if (process()->IsTakenPortError(why)) {
+    context_.Reach(Goal::kTakenPortFailedStart);
   } else if (expectation_ == Expectation::kRefusal ||
              (expectation_ == Expectation::kRemoval && absl::IsCancelled(why))) {
     has_exited_as_expected_ = true;

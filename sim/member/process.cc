@@ -2,8 +2,10 @@
 
 #include <deque>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/disk/database.h"
 #include "runtime/memory/background_work.h"
@@ -104,6 +106,20 @@ void Process::DrawStartupFaults(bool rewrites_directory) {
   if (world_.Strikes(Fault::kStatFailure)) stats_until_failure_ = 1 + choices.Below(8);
 }
 
+void Process::MaybeTakePort(const runtime::Settings& settings) {
+  if (!meets_faults() || !world_.MayStrike(Fault::kCrashAtStartup) || world_.choices.Below(4) != 3) return;
+  std::vector<std::string> addresses = {settings.listen_clients.front().address, settings.listen_peers.front().address};
+  if (!settings.zookeeper.address.empty()) addresses.push_back(settings.zookeeper.address);
+  taken_address_ = context_.Pick(addresses);
+  context_.Log(server_, "another program listens on " + taken_address_);
+  other_program_ = network().Open();
+  other_listener_ = other_program_->Listen(taken_address_, [](std::unique_ptr<runtime::Connection>) {}).value();
+}
+
+bool Process::IsTakenPortError(const absl::Status& why) const {
+  return other_listener_ != nullptr && absl::StrContains(why.message(), taken_address_ + ": somebody listens");
+}
+
 void Process::CheckStartupSyncs() {
   context_.Log(server_, absl::StrCat("the start has taken ", startup_syncs(), " syncs"));
   if (is_dead() || startup_syncs() <= kStartupSyncsMax) return;
@@ -117,6 +133,7 @@ void Process::Exit() {
 }
 
 void Process::BeginTeardown() {
+  other_listener_.reset();
   if (is_dead()) *has_engine_ended_ = true;
   SimulatedProcess::BeginTeardown();
 }

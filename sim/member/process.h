@@ -29,6 +29,11 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   // The last two can happen only until EndStartup is called. A crash is more likely if `rewrites_directory` is true,
   // because a startup that rewrites the data directory is rare.
   void DrawStartupFaults(bool rewrites_directory);
+  // Sometimes lets another program listen on one of the addresses of `settings`, until this process ends. That fails a
+  // start after it has opened all of its files.
+  void MaybeTakePort(const runtime::Settings& settings);
+  // Returns true if `why` names the address that MaybeTakePort has taken.
+  bool IsTakenPortError(const absl::Status& why) const;
   // Checks the property SyncsBounded. Call it when the member has started.
   void CheckStartupSyncs();
   EntryTimer& entries() { return entries_; }
@@ -98,6 +103,9 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   uint64_t stats_until_failure_ = 0;
   const std::shared_ptr<bool> has_engine_ended_ = std::make_shared<bool>(false);
   std::set<std::string> locked_;
+  std::string taken_address_;
+  std::unique_ptr<runtime::Network> other_program_;
+  std::unique_ptr<runtime::Listener> other_listener_;
   runtime::MemoryFiles files_;
   std::optional<kvsm::DiskOptions> engine_options_;
 };

@@ -182,6 +182,7 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
        {Goal::kTypedLocalCall, Goal::kTypedRemoteCall, Goal::kTypedWriteRefused, Goal::kTypedWriteUnknown,
         Goal::kTypedEventsWatched, Goal::kTypedLockPassedOn, Goal::kTypedLockLost, Goal::kTypedLeaseKept,
         Goal::kTypedBackupSaved}},
+      {{Fault::kCrash, Fault::kCrashAtStartup}, {Goal::kTakenPortFailedStart}},
       {{Fault::kDiskFull}, {Goal::kFullDiskReported, Goal::kFullDiskFailedStart}},
       {{Fault::kPartition},
        {Goal::kWebSocketResponse, Goal::kEventsWatched, Goal::kUnhealthyReported, Goal::kHashesCompared,
