@@ -46,6 +46,20 @@ bool LeadsBrokenVoter(const Server* leader, ServerSet healthy) {
                      [&](NodeId id) { return id != leader->id() && !Has(healthy, id.number); });
 }
 
+// Returns how long the simulated disks take to feed the backlog of the slowest healthy server, and `more` entries, to a
+// disk engine without a cache. It reads twice for each slice, so with tiny slices it is slower than the clients.
+int64_t BacklogMicros(const Scenario& scenario, const Servers& servers, ServerSet healthy, const Server* leader,
+                      Index more) {
+  if (!scenario.disk_engine || leader == nullptr) return 0;
+  Index applied = leader->state().commit_index;
+  for (const Server& node : servers) {
+    if (Has(healthy, node.id().number)) applied = std::min(applied, node.applied());
+  }
+  const auto slices =
+      static_cast<int64_t>((leader->state().commit_index - applied + more) / scenario.apply_commands_max);
+  return slices * (scenario.disk_delay_min_micros + scenario.disk_delay_max_micros);
+}
+
 }  // namespace
 
 void Simulation::HealIfElectionIsBlocked() {
@@ -164,12 +178,15 @@ void Simulation::CheckProgress() {
   const std::optional<int64_t> recovered_at = clients_.first_write_at();
   if (phase_ == Phase::kRecover && recovered_at.has_value() && *recovered_at <= deadline_) {
     phase_ = Phase::kCatchUp;
-    deadline_ = world_.now + world_.scenario.liveness_bound_micros;
+    // A server reports its progress only at the end of a batch.
+    deadline_ = world_.now + world_.scenario.liveness_bound_micros +
+                BacklogMicros(world_.scenario, servers_, healthy_, Leader(), world_.scenario.options.apply_entries_max);
   }
   if (phase_ == Phase::kCatchUp && (world_.scenario.revision == 0 || FindLaggard() == nullptr)) {
     phase_ = Phase::kSettle;
     clients_.Stop();
-    deadline_ = world_.now + world_.scenario.liveness_bound_micros;
+    deadline_ = world_.now + world_.scenario.liveness_bound_micros +
+                BacklogMicros(world_.scenario, servers_, healthy_, Leader(), 0);
   }
   std::string missing = Missing();
   if (missing.empty()) {

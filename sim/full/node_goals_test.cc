@@ -52,6 +52,13 @@ TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {
   for (size_t i = 0; i < kNodeGoalNames.size(); ++i) EXPECT_GT(all.service[i], 0u) << kNodeGoalNames[i];
 }
 
+// In this run, one server's disk engine has no cache, and applies half as many commands as the clients write.
+TEST(NodeLivenessTest, AServerThatIsSlowerThanTheLoadGetsTheTimeForItsBacklog) {
+  const Scenario scenario = DrawScenario(219741349427, {.stack = Stack::kFull});
+  ASSERT_TRUE(scenario.disk_engine && scenario.apply_commands_max == 1);
+  EXPECT_EQ(RunOf(scenario).violation.value_or(Violation()).evidence, "");
+}
+
 // Runs 24 seeds in which leaders are suspended, and returns the properties that they violate.
 std::string ViolationsOfSuspends(int64_t lease_micros, bool suspends_lease_holders) {
   std::string violated;
