@@ -21,6 +21,8 @@ void AppendGrpcMessage(std::string_view message, std::string& out);
 
 // "100m" and the like in microseconds, rounded up; nothing if it is no timeout.
 std::optional<int64_t> ParseGrpcTimeout(std::string_view text);
+inline constexpr const char* kMalformedTimeout =
+    "invalid Grpc-Timeout: write up to eight digits and one of the units H, M, S, m, u and n, as in 5S";
 
 // A status text as a header may carry it: what is not printable ASCII, and '%', as %XX.
 std::string PercentEncode(std::string_view text);

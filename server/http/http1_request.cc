@@ -102,7 +102,10 @@ absl::StatusOr<Http1Request> InterpretRequest(const Http1Message& head, const Ht
   request.token = Header(head, "authorization");
   if (request.token.empty()) request.token = Header(head, "token");
   request.has_leader = Header(head, "grpc-metadata-hasleader") == "true" || Header(head, "hasleader") == "true";
-  request.timeout_micros = ParseGrpcTimeout(Header(head, "grpc-timeout"));
+  if (const auto timeout = Header(head, "grpc-timeout"); !timeout.empty()) {
+    request.timeout_micros = ParseGrpcTimeout(timeout);
+    if (!request.timeout_micros.has_value()) return absl::InvalidArgumentError(kMalformedTimeout);
+  }
   out.expects_continue = head.is_http_1_1 && absl::EqualsIgnoreCase(Header(head, "expect"), "100-continue");
   if (absl::Status status = ReadTarget(head.target, request); !status.ok()) return status;
   if (head.upgrade && head.is_http_1_1 && head.method == "GET" &&

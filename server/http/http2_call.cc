@@ -50,6 +50,7 @@ void Http2Call::OnHeader(std::string_view name, std::string_view value) {
     if (!absl::SimpleAtoi(absl::string_view(value.data(), value.size()), &body_bytes_)) body_bytes_ = SIZE_MAX;
   } else if (name == "grpc-timeout") {
     metadata_.timeout_micros = ParseGrpcTimeout(value);
+    has_malformed_timeout_ = !value.empty() && !metadata_.timeout_micros.has_value();
   } else if (name == "hasleader" || name == "grpc-metadata-hasleader") {
     metadata_.has_leader = value == "true";
   } else if (name == "token" || (name == "authorization" && metadata_.token.empty())) {
@@ -234,6 +235,7 @@ void Http2Call::AskForPage() {
   HttpAccess access = CheckAccess(service_.options, request);
   allowed_origin_ = std::move(access.allowed_origin);
   if (access.answer.has_value()) return Respond(*std::move(access.answer));
+  if (has_malformed_timeout_) return Respond({.status = 400, .body = std::string(kMalformedTimeout) + "\n"});
   if (service_.pages == nullptr) return Respond({.status = 404, .body = "404 page not found\n"});
   service_.pages(request, shared_from_this());
 }

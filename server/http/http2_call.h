@@ -128,6 +128,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   bool half_closed_ = false;
   bool half_close_delivered_ = false;
   bool page_is_ready_ = false;  // The request for a page is complete and has not been delivered.
+  bool has_malformed_timeout_ = false;
   bool deferred_ = false;
   bool abandoned_ = false;  // The call has ended without its service, which may still hold the request.
   bool is_seated_ = false;  // The call counts among the open ones of its connection's seat.

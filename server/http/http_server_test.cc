@@ -509,6 +509,19 @@ TEST_F(HttpServerTest, PagesAreServedOverBothVersions) {
             "Connection: close\r\n\r\n");
 }
 
+TEST_F(HttpServerTest, APageWithAMalformedTimeoutIsRefusedOverBothVersions) {
+  TestClient client(server);
+  for (const auto& [timeout, status] : {std::pair("5S", "200"), {"5s", "400"}, {"1.5S", "400"}}) {
+    const int32_t page = client.Begin(
+        {{":method", "GET"}, {":scheme", "http"}, {":path", "/health"}, {":authority", "x"}, {"grpc-timeout", timeout}},
+        "", true);
+    Run(client);
+    EXPECT_EQ(client.result(page).headers.at(":status"), status);
+    const std::string request = std::string("GET /health HTTP/1.1\r\nHost: x\r\nGrpc-Timeout: ") + timeout + "\r\n\r\n";
+    EXPECT_EQ(AskHttp1(request).substr(9, 3), status);
+  }
+}
+
 TEST_F(HttpServerTest, RequestsOfHttp1ComeOneAfterTheOtherInAnyPieces) {
   TestPipe pipe(server);
   for (const char byte : std::string(

@@ -54,6 +54,7 @@ series() {
   ask /v3/kv/range '{"key":"Zm9v"}'
   ask /v3/kv/range '{"key":"Zm8=","rangeEnd":"Zm9w","limit":"5","sort_order":"DESCEND","sort_target":"MOD"}'
   ask /v3/kv/range '{"key":"Zm9v","count_only":true}'
+  ask /v3/kv/range '{"key":"Zm9v"}' -H 'Grpc-Timeout: 0S'
   ask /v3/kv/range '{"key":"Zm9v","revision":"2","serializable":true}'
   ask /v3/kv/range '{"key":"Zm9v","revision":"1000"}'
   ask /v3/kv/range '{"nothing":1}'

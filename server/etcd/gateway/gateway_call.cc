@@ -49,8 +49,9 @@ void GatewayCall::Begin(const HttpRequest& request, HttpService* counted) {
   // certificate on behalf of any web page.
   metadata_.token = request.token;
   metadata_.has_leader = request.has_leader;
-  metadata_.timeout_micros = request.timeout_micros;
-  if (request.timeout_micros.has_value()) {
+  // As in etcd, a timeout of zero is no limit, and a WebSocket has none.
+  if (request.timeout_micros.value_or(0) != 0 && !request.is_websocket) {
+    metadata_.timeout_micros = request.timeout_micros;
     deadline_.Set(*request.timeout_micros, [this] {
       const std::shared_ptr<GatewayCall> self = shared_from_this();
       Abort({RpcCode::kDeadlineExceeded, "context deadline exceeded"});

@@ -183,6 +183,15 @@ TEST_F(JsonGatewayTest, ACallEndsAtItsTimeout) {
   EXPECT_EQ(client->body, R"({"error":"context deadline exceeded","message":"context deadline exceeded","code":4})");
 }
 
+TEST_F(JsonGatewayTest, ATimeoutOfZeroIsNoLimit) {
+  const auto client = std::make_shared<Client>();
+  gateway.Serve({.method = "POST", .path = "/v3/kv/range", .body = R"({"key":"bGF0ZXI="})", .timeout_micros = 0},
+                client);
+  clock.Advance(1'000'000);
+  EXPECT_FALSE(kept->metadata().timeout_micros.has_value());
+  EXPECT_FALSE(client->ended);
+}
+
 TEST_F(JsonGatewayTest, AStreamEndsAtItsTimeout) {
   const auto client = std::make_shared<Client>();
   gateway.Serve({.method = "POST", .path = "/v3/watch", .body = "{}", .timeout_micros = 300}, client);
