@@ -267,6 +267,7 @@ absl::Status Daemon::OpenNode() {
   options.addresses = record.addresses;
   options.checks_certificate_names = !settings_.listen_peers.front().is_secure;
   options.checks_certificate_hosts = ChecksPeerHosts(settings_);
+  options.member_poll_micros = settings_.heartbeat_micros;
   options.driver.election_timeout_micros = settings_.election_timeout_micros;
   options.driver.first_election_micros = std::max(kFirstElectionMicrosMin, settings_.election_timeout_micros / 4);
   options.driver.election_spread_percent = kElectionSpreadPercent;

@@ -19,8 +19,8 @@ constexpr int64_t kAskEveryMicros = 2'000'000;
 constexpr int64_t kLeavePollMicros = 100'000;
 constexpr int64_t kForgetMicros = 10'000'000;
 constexpr size_t kFallbacksMax = 8;
-// Until this many pages have shown its removal, a node has time to hear of it from a member that passes its handshake.
-constexpr int kPagesPerRemoval = 3;
+// After a page has shown its removal, a node has this long to hear of it from a member that passes its handshake.
+constexpr int64_t kConfirmationMicros = 1'500'000;
 
 // Returns the first of a member's `urls`, which is tried first.
 template <typename Urls>
@@ -68,6 +68,7 @@ MemberMonitor::MemberMonitor(MemberEnvironment& env, const LogLines& log, Networ
       removed_(std::move(removed)),
       ask_timer_(env.scheduler()),
       address_timer_(env.scheduler()),
+      confirmation_timer_(env.scheduler()),
       leave_timer_(env.scheduler()) {}
 
 void MemberMonitor::OnMembersChanged() {
@@ -154,7 +155,7 @@ void MemberMonitor::ForgetLater(NodeId member) {
 void MemberMonitor::LeaveWhenRemoved() {
   const State& state = node_.state();
   const bool is_committed =
-      removal_pages_ >= kPagesPerRemoval || !MayBeNeeded(state, book_.record().self) || !node_.status().removed.ok();
+      is_removal_reported_ || !MayBeNeeded(state, book_.record().self) || !node_.status().removed.ok();
   if (!is_committed || state.role == Role::kLeader) {
     return leave_timer_.Set(kLeavePollMicros, [this] { LeaveWhenRemoved(); });
   }
@@ -168,8 +169,8 @@ void MemberMonitor::LeaveWhenRemoved() {
   });
 }
 
-// A removed member gets no notification, because the other members just stop contacting it. So a member that
-// knows no leader periodically asks them whether it has been removed.
+// A member misses the notice of its removal if it is down or cut off. So one that knows no leader periodically asks the
+// others whether it has been removed.
 void MemberMonitor::Begin() {
   ask_timer_.Set(kAskEveryMicros, [this] { Begin(); });
   // A member may have been reached at another address meanwhile.
@@ -177,17 +178,15 @@ void MemberMonitor::Begin() {
     UpdateAddresses();
   }
   if (!address_timer_.is_set()) TryOtherAddresses();
-  if (services_.figures().has_leader) {
-    removal_pages_ = 0;
-    return;
-  }
+  if (services_.figures().has_leader) return;
   peers_.LogUnreachableVoters(node_.state().log.configuration().configuration, book_.record().self);
-  if (members_request_ == nullptr) AskWhetherMember();
+  if (members_request_ == nullptr) AskWhetherMember(0);
 }
 
 // A member that returns must be reached within an election timeout, so that it learns in time if it has forgotten.
 void MemberMonitor::TryOtherAddresses() {
   address_timer_.Set(node_.options().driver.election_timeout_micros / 4, [this] { TryOtherAddresses(); });
+  if (!node_.status().removed.ok() && !leave_timer_.is_set()) LeaveWhenRemoved();
   for (const auto& [id, address] : book_.record().addresses) {
     if (id != book_.record().self && !node_.peers().trouble(id).ok()) TryNextAddress(id, address);
   }
@@ -223,20 +222,22 @@ void MemberMonitor::TryNextAddress(NodeId member, const std::string& first) {
             {{"member", book_.NameOf(member)}, {"address", next}});
 }
 
-void MemberMonitor::AskWhetherMember() {
+void MemberMonitor::AskWhetherMember(size_t failures) {
   std::vector<std::string> others;
   for (const auto& [id, address] : book_.record().addresses) {
     if (id != book_.record().self && !address.empty()) others.push_back(address);
   }
-  if (others.empty() || members_request_ != nullptr) return;
-  const auto next = static_cast<size_t>(env_.clock().ReadMonotonic().micros / kAskEveryMicros) % others.size();
+  if (failures >= others.size() || members_request_ != nullptr) return;
+  const auto next = members_asked_++ % others.size();
   const std::string target = absl::StrCat("/members?member=", MemberOf(book_.record().self));
-  members_request_ =
-      std::make_unique<HttpGet>(env_.scheduler(), network_, others[next], target, kAskEveryMicros,
-                                [this](const absl::StatusOr<std::string>& text) {
-                                  env_.scheduler().RunAfter(0, lifetime_.Guard([this] { members_request_.reset(); }));
-                                  if (text.ok()) OnPage(DecodeMembersPage(*text));
-                                });
+  const auto done = [this, failures](const absl::StatusOr<std::string>& text) {
+    env_.scheduler().RunAfter(0, lifetime_.Guard([this, failures, has_failed = !text.ok()] {
+      members_request_.reset();
+      if (has_failed && ask_timer_.is_set()) AskWhetherMember(failures + 1);
+    }));
+    if (text.ok()) OnPage(DecodeMembersPage(*text));
+  };
+  members_request_ = std::make_unique<HttpGet>(env_.scheduler(), network_, others[next], target, kAskEveryMicros, done);
 }
 
 void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
@@ -244,8 +245,12 @@ void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   AddNewMemberAddresses(*page);
   // Nobody can remove a sole voter without it, so such a page comes from another history of the cluster.
   if (IsSoleVoter(node_.state()) || !ShowsRemoval(*page, MemberOf(book_.record().self))) return;
-  ++removal_pages_;
-  LeaveWhenRemoved();
+  if (confirmation_timer_.is_set()) return;
+  confirmation_timer_.Set(kConfirmationMicros, [this] {
+    if (services_.figures().has_leader) return;
+    is_removal_reported_ = true;
+    LeaveWhenRemoved();
+  });
 }
 
 // `page` is another member's /members response. For each member in it that the local member table lacks, this

@@ -3,6 +3,7 @@
 #ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_MEMBER_MONITOR_H_
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <set>
@@ -56,7 +57,8 @@ class MemberMonitor {
   void TryOtherAddresses();
   // Makes the node try the next address that is known for an unreachable `member`, whose stored address is `first`.
   void TryNextAddress(NodeId member, const std::string& first);
-  void AskWhetherMember();
+  // Asks the next member for its page, unless `failures` says that each has just failed to answer.
+  void AskWhetherMember(size_t failures);
   void OnPage(const absl::StatusOr<MembersPage>& page);
   void AddNewMemberAddresses(const MembersPage& page);
 
@@ -70,14 +72,16 @@ class MemberMonitor {
   const std::function<void(const absl::Status&)> removed_;
   Lifetime lifetime_;
   bool was_listed_ = false;           // The flag is set once this member has appeared in the member table.
-  int removal_pages_ = 0;             // This many pages have shown this member's removal since it last knew a leader.
+  bool is_removal_reported_ = false;  // The flag is set once this member believes a page that shows its removal.
   bool has_failed_to_store_ = false;  // If true, the last write of the addresses failed, which has been logged.
   // If true, an address that differs from the member table is kept for now, and must be compared again.
   bool has_postponed_ = false;
   std::unique_ptr<HttpGet> members_request_;
+  size_t members_asked_ = 0;
   std::set<std::string> tried_addresses_;  // These have been logged since the members last changed.
   Timer ask_timer_;
   Timer address_timer_;
+  Timer confirmation_timer_;
   Timer leave_timer_;
 };
 

@@ -2,6 +2,7 @@
 // so that they can inject a fault at an exact point.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <vector>
@@ -97,7 +98,8 @@ class QuietCluster {
 };
 
 bool HasStoredAddress(const Host& host, uint32_t member) {
-  return runtime::ReadMemberFile(*host.process(), "data").value().value().addresses.contains({member, 0});
+  const runtime::MemberRecord record = runtime::ReadMemberFile(*host.process(), "data").value().value();
+  return std::ranges::any_of(record.addresses, [member](const auto& entry) { return entry.first.number == member; });
 }
 
 size_t CountVoters(const Host& host) { return host.state()->configuration().voters.size(); }
@@ -189,6 +191,34 @@ TEST(MembershipTest, ARemovedMemberStaysUntilTheConfigurationIsCommitted) {
     EXPECT_FALSE(removed.has_exited_as_expected());
     EXPECT_TRUE(cluster.RunUntil([&] { return removed.has_exited_as_expected(); }));
   }
+}
+
+// A member that stays for an election timeout keeps its clients from renewing their leases elsewhere.
+TEST(MembershipTest, ARemovedFollowerExitsAtOnce) {
+  QuietCluster cluster(3);
+  const uint32_t leader = cluster.host(1).state()->leader.number;
+  const Host& follower = cluster.host(leader % 3 + 1);
+  cluster.Remove(follower.number());
+  ASSERT_TRUE(cluster.RunUntil([&] { return CountVoters(cluster.host(leader)) == 2; }));
+  const int64_t removed = cluster.now();
+  ASSERT_TRUE(cluster.RunUntil([&] { return follower.has_exited_as_expected(); }));
+  EXPECT_LT(cluster.now() - removed, 250'000);
+}
+
+TEST(MembershipTest, AMemberThatWasDownDuringItsRemovalExitsSoon) {
+  QuietCluster cluster(3);
+  const uint32_t leader = cluster.host(1).state()->leader.number;
+  Host& follower = cluster.host(leader % 3 + 1);
+  cluster.Remove(follower.number());
+  const auto is_removed = [&] {
+    if (follower.state() != nullptr) follower.Crash();
+    return CountVoters(cluster.host(leader)) == 2;
+  };
+  ASSERT_TRUE(cluster.RunUntil(is_removed));
+  ASSERT_TRUE(cluster.RunUntil([&] { return follower.state() != nullptr; }));
+  const int64_t started = cluster.now();
+  ASSERT_TRUE(cluster.RunUntil([&] { return follower.has_exited_as_expected(); }));
+  EXPECT_LT(cluster.now() - started, 1'000'000);
 }
 
 TEST(MembershipTest, ARemovedMembersAddressIsKeptUntilTheConfigurationIsCommitted) {
