@@ -162,8 +162,8 @@ cluster_initial="m1=${peer_url[1]}"
 mkdir -p "$cluster_folder"
 start_member 1
 await_ready 1
-expect 'a second voter is added' 'added to cluster' ctl member add m2 --peer-urls="${peer_url[2]}"
-await 'the configuration has it' '"members":"(1 2)"' cat "$cluster_folder/m1.log"
+second="$(ctl member add m2 --peer-urls="${peer_url[2]}" | awk '/added to cluster/ { print $2 }')"
+await 'the configuration has a second voter' "\"members\":\"(1 $second)\"" cat "$cluster_folder/m1.log"
 stop_member 1
 start_member 1
 await 'the first member listens again' '"listening"' cat "$cluster_folder/m1.log"

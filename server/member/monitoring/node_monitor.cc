@@ -1,12 +1,26 @@
 #include "server/member/monitoring/node_monitor.h"
 
+#include <string>
 #include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "server/etcd/service/member_id.h"
 #include "server/member/networks.h"
 
 namespace lockstep::runtime {
+namespace {
+
+// Returns the id as `etcdctl member list` prints it.
+std::string ListedId(NodeId member) { return absl::StrCat(absl::Hex(MemberOf(member))); }
+
+std::string ListedIds(const NodeSet& members) {
+  const auto append = [](std::string* text, NodeId member) { *text += ListedId(member); };
+  return absl::StrCat("(", absl::StrJoin(members, " ", append), ")");
+}
+
+}  // namespace
 
 NodeMonitor::NodeMonitor(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                          const MemberBook& book, Services& services, BootstrapMonitor& founding,
@@ -26,22 +40,25 @@ void NodeMonitor::OnStep(const Input& input, const State& state, const EffectSin
   latency_.OnStep(input, state, effects);
   snapshots_.OnStep(input, effects);
   if (const auto* const transfer = std::get_if<input::TransferLeadership>(&input.event)) {
-    log_.Info("transferring leadership", {{"to", ToString(transfer->target)}});
+    log_.Info("transferring leadership", {{"to", ListedId(transfer->target)}});
   }
 }
 
 void NodeMonitor::OnRoleChanged(const effect::RoleChanged& changed) {
   if (changed.leader != kNoNode && std::exchange(leader_term_, changed.term) != changed.term) {
     if (changed.leader != leader_) ++leader_changes_;
-    log_.Info("leader", {{"leader", ToString(changed.leader)}, {"term", absl::StrCat(changed.term)}});
+    log_.Info("leader", {{"leader", ListedId(changed.leader)}, {"term", absl::StrCat(changed.term)}});
   }
   if (changed.leader != kNoNode) leader_ = changed.leader;
   services_.OnRoleChanged();
 }
 
 void NodeMonitor::OnConfigurationChanged(const ConfigurationEntry& configuration) {
-  log_.Info("configuration",
-            {{"index", absl::StrCat(configuration.index)}, {"members", ToString(configuration.configuration)}});
+  // The server changes one member at a time, so it has no joint configuration.
+  const NodeSet& learners = configuration.configuration.learners;
+  const std::string members =
+      ListedIds(configuration.configuration.voters) + (learners.empty() ? "" : " learners " + ListedIds(learners));
+  log_.Info("configuration", {{"index", absl::StrCat(configuration.index)}, {"members", members}});
 }
 
 void NodeMonitor::OnStorage(const absl::Status& status) {
