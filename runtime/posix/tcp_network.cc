@@ -15,6 +15,7 @@
 #include "runtime/posix/tcp_connection.h"
 #include "runtime/posix/tcp_listener.h"
 #include "runtime/posix/unix_socket.h"
+#include "runtime/remedy.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -155,7 +156,7 @@ absl::StatusOr<std::unique_ptr<Listener>> TcpNetwork::Listen(const std::string& 
   if (calls.Bind(fd, wanted->plain(), wanted->size) != 0 || calls.Listen(fd, SOMAXCONN) != 0) {
     const absl::Status status = ErrnoStatus(errno, address, "listen");
     calls.Close(fd);
-    return status;
+    return WithRemedy(status, {Remedy::Action::kChangeRequest});
   }
   getsockname(fd, wanted->plain(), &wanted->size);
   return std::make_unique<TcpListener>(loop_, fd, ToText(*wanted), tls_, options_, std::move(accept));

@@ -55,12 +55,14 @@ std::string BoundUrl(const runtime::Daemon& daemon, const std::vector<runtime::U
 // Logs why the member ends. A refusal of its files points to the command that finds the way out.
 void LogFailure(const runtime::LogLines& log, const char* what, const absl::Status& why, const std::string& data_dir) {
   std::vector<runtime::LogLines::Field> fields = {{"why", std::string(why.message())}};
-  if (absl::IsDataLoss(why) || absl::IsFailedPrecondition(why)) {
+  const runtime::Remedy::Action remedy = runtime::RemedyOf(why).action;
+  const bool is_about_files = absl::IsDataLoss(why) || absl::IsFailedPrecondition(why);
+  if (is_about_files && remedy != runtime::Remedy::Action::kChangeRequest) {
     fields.emplace_back("next", "run 'lockstepd inspect' on " + data_dir +
                                     " and the other members' directories: it says "
                                     "whether to replace this member, or where to use --force-new-cluster");
   }
-  fields.emplace_back("remedy", ToString(runtime::RemedyOf(why).action));
+  fields.emplace_back("remedy", ToString(remedy));
   log.Write(runtime::LogLevel::kError, what, fields);
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/check.h"
+#include "runtime/remedy.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -95,7 +96,7 @@ absl::Status ClientServers::ListenForZooKeeper(const ZooKeeperAccept& accept, Ht
     admin_service_->counters.on_forced_close = page_service_.counters.on_forced_close;
     auto server = std::make_unique<HttpServer>(*admin_service_);
     if (absl::Status status = ListenAt(settings_.zookeeper.admin_urls, *server); !status.ok()) {
-      return absl::Status(status.code(), "--zookeeper-admin-urls: " + std::string(status.message()));
+      return WithRemedy({status.code(), "--zookeeper-admin-urls: " + std::string(status.message())}, RemedyOf(status));
     }
     admin_server_ = std::move(server);
   }
@@ -114,8 +115,9 @@ absl::StatusOr<std::unique_ptr<Listener>> ClientServers::ListenForZooKeeperAt(co
   auto listener = network->Listen(
       address, [=](std::unique_ptr<Connection> connection) { accept(std::move(connection), is_secure); });
   if (!listener.ok()) {
-    return absl::Status(listener.status().code(),
-                        "cannot open the port for ZooKeeper clients: " + std::string(listener.status().message()));
+    const absl::Status& why = listener.status();
+    return WithRemedy({why.code(), "cannot open the port for ZooKeeper clients: " + std::string(why.message())},
+                      RemedyOf(why));
   }
   const std::string bound = (*listener)->address();
   log_.Info("listening for ZooKeeper clients", {{"address", bound}, {"tls", is_secure ? "true" : "false"}});

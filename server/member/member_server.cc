@@ -1,6 +1,8 @@
 #include "server/member/member_server.h"
 
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "server/member/auth_token.h"
 #include "server/member/daemon.h"
@@ -8,6 +10,25 @@
 #include "server/member/restore/restore_finish.h"
 
 namespace lockstep::runtime {
+namespace {
+
+// Returns an error unless the member could listen on all of its addresses. `peers` is its peer network.
+absl::Status CheckPorts(MemberEnvironment& env, const Settings& settings, SeldomLines& log, Network& peers) {
+  const auto clients = env.OpenClientNetworks(settings, log, {.refused = [] {}, .paused = [](const auto&, int64_t) {}});
+  if (!clients.ok()) return clients.status();
+  std::vector<std::pair<std::string, Network*>> ports = {
+      {settings.zookeeper.address, clients->zookeeper.get()},
+      {settings.zookeeper.secure_address, clients->secure_zookeeper.get()}};
+  for (const Url& url : settings.listen_peers) ports.emplace_back(url.address, &peers);
+  for (const auto& [address, port] : clients->ports) ports.emplace_back(address, port.network.get());
+  for (const auto& [address, network] : ports) {
+    if (network == nullptr) continue;
+    if (const auto listener = network->Listen(address, [](auto) {}); !listener.ok()) return listener.status();
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 struct MemberServer::Startup {
   std::unique_ptr<PendingRestore> restore;
@@ -46,6 +67,11 @@ absl::Status MemberServer::OpenData() {
   auto peers = env_.OpenPeerNetwork(settings_, seldom_);
   if (!peers.ok()) return peers.status();
   resources.peers = *std::move(peers);
+  // Nothing undoes the forcing of a new cluster, so a start that is bound to fail must not get that far.
+  if (settings_.forces_new_cluster) {
+    if (absl::Status status = CheckPorts(env_, settings_, seldom_, *resources.peers.network); !status.ok())
+      return status;
+  }
   auto data = MemberData::Open(env_, settings_, log_);
   if (!data.ok()) return data.status();
   resources.data = *std::move(data);

@@ -29,6 +29,16 @@ ctl txn <<<$'\n'"$(head -n 100 "$folder/puts")"$'\n\n' >/dev/null
 ctl txn <<<$'\n'"$(tail -n 100 "$folder/puts")"$'\n\n' >/dev/null
 [[ $(keys ctl) == 200 ]] || fail 'the keys are not written'
 
+# ---- A forced start that cannot listen changes nothing, so the member can still rejoin the others.
+stop_member 3
+start_member 3 --force-new-cluster --listen-metrics-urls="${client_url[1]}"
+retry has_ended 3 || fail 'it starts on a port that is taken'
+expect 'it names the remedy' '"remedy":"change-request"' "$(cat "$folder/m3.log")"
+if grep -q 'lockstepd inspect' "$folder/m3.log"; then fail 'it blames its files'; fi
+start_member 3
+await_ready 3
+expect 'it has its peers' 'started, m1' "$(etcdctl --endpoints="${client_url[3]}" member list)"
+
 # ---- Two of three members lose their disks. The third has restarted, so it does not know the commit index.
 left=3
 for number in 1 2 3; do stop_member "$number" KILL; done

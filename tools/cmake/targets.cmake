@@ -180,8 +180,8 @@ lockstep_library(lockstep.runtime.posix.posix
     tls_credentials.cc tls_file_watch.cc unix_socket.cc worker.cc
   PARTS 2
   LINKS -pthread absl::cleanup absl::status absl::statusor absl::strings lockstep.core.core
-    lockstep.runtime.descriptors.descriptors lockstep.runtime.posix.threads lockstep.runtime.runtime pkg:libcrypto
-    pkg:libssl pkg:liburing)
+    lockstep.runtime.descriptors.descriptors lockstep.runtime.posix.threads lockstep.runtime.remedy
+    lockstep.runtime.runtime pkg:libcrypto pkg:libssl pkg:liburing)
 lockstep_library(lockstep.runtime.storage.stamp.stamp
   DIRECTORY runtime/storage/stamp
   SOURCES node_stamps.cc stamp.cc
