@@ -19,7 +19,9 @@ absl::Status CheckPorts(MemberEnvironment& env, const Settings& settings, Seldom
   std::vector<std::pair<std::string, Network*>> ports = {
       {settings.zookeeper.address, clients->zookeeper.get()},
       {settings.zookeeper.secure_address, clients->secure_zookeeper.get()}};
-  for (const Url& url : settings.listen_peers) ports.emplace_back(url.address, &peers);
+  for (const Url& url : settings.listen_peers) {
+    if (settings.has_peer_port) ports.emplace_back(url.address, &peers);
+  }
   for (const auto& [address, port] : clients->ports) ports.emplace_back(address, port.network.get());
   for (const auto& [address, network] : ports) {
     if (network == nullptr) continue;
