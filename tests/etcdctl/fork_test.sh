@@ -48,6 +48,7 @@ replace_m1_by() { # NUMBER
   await 'm1 is removed' 'removed from cluster' at "$1" member remove 1
   await 'the new voter takes a write' OK at "$1" put paid yes
 }
+either_has_ended() { has_ended "$1" || has_ended "$2"; }
 expect_healthy() { # NUMBER
   await 'the real voter has its write' yes at "$1" get paid
   expect 'it takes more' OK at "$1" put more yes
@@ -69,8 +70,7 @@ await 'the copy removes m4' 'removed from cluster' at 1 member remove "$(id_of 4
 expect 'm2 has applied that' OK at 2 put last x
 stop_member 1 KILL
 start_member 3 --initial-cluster-state=existing
-one_has_ended() { has_ended 2 || has_ended 3; }
-retry one_has_ended || fail 'the member with the other history goes on'
+retry either_has_ended 2 3 || fail 'the member with the other history goes on'
 await_ready 3
 expect_healthy 3
 
@@ -98,8 +98,7 @@ stop_member 2
 start_copy_as_m1
 await 'the copy removes m2' 'removed from cluster' at 1 member remove "$(id_of 2)"
 start_member 2 --initial-cluster-state=existing
-one_has_ended() { has_ended 1 || has_ended 2; }
-retry one_has_ended || fail 'both histories go on'
+retry either_has_ended 1 2 || fail 'both histories go on'
 stop_cluster
 rm -r "$folder/m1"
 mv "$folder/real" "$folder/m1"
