@@ -7,8 +7,32 @@ because --define=precompiled=off disables the header.
 # Abseil 2022 uses uintptr_t without including its header. The precompiled header includes that too.
 _WITHOUT_HEADER = ["-include", "cstdint"]
 
-# Test code need not be fast. This level compiles in two thirds of the time of -O1, and no slower than -O0.
-TEST_COPTS = ["-Og"]
+# Code that need not be fast has this level. It compiles in two thirds of the time of -O1, and no slower than -O0.
+COLD_COPTS = ["-Og"]
+
+# These packages parse options, write reports or support tests, as does every package named `testing`. The linker keeps
+# the first copy of a template, which may be theirs, so lockstepd and lockstep-check contain none of them.
+_COLD_PACKAGES = [
+    "cli",
+    "cli/campaign",
+    "cli/isolation",
+    "client/admin",
+    "sim/incident",
+    "sim/script",
+    "spec/trace",
+    "tests/ccf",
+    "tests/cli",
+    "tests/datadriven",
+    "tests/datadriven/interaction",
+    "tests/fuzzers",
+    "tests/golden",
+    "tests/paper",
+    "tests/support",
+    "traces/view",
+]
+
+def _is_cold():
+    return native.package_name() in _COLD_PACKAGES or native.package_name().endswith("/testing")
 
 def _with_headers(name, arguments):
     if not arguments.get("srcs"):
@@ -17,6 +41,10 @@ def _with_headers(name, arguments):
     # When another Bazel workspace depends on Lockstep, that workspace's compiler options apply. Only these are added.
     if native.repository_name() != "@":
         return dict(arguments, copts = ["-std=c++23", "-Wno-cpp"] + _WITHOUT_HEADER + arguments.get("copts", []))
+    if name == "common" and _is_cold():
+        name = "common_cold"
+    if name != "common":
+        arguments = dict(arguments, copts = arguments.get("copts", []) + COLD_COPTS)
     header = ["-Winvalid-pch", "-include", "tools/cc/%s.precompiled.h" % name]
     return dict(
         arguments,
@@ -50,6 +78,5 @@ def with_seed(deps, arguments):
         tags = arguments.get("tags", []) + (["property"] if "@rapidcheck" in deps else []),
     )
 
-def cc_test(copts = [], **arguments):
-    arguments = with_seed(arguments.get("deps", []), arguments)
-    native.cc_test(**_with_headers("common_test", dict(arguments, copts = copts + TEST_COPTS)))
+def cc_test(**arguments):
+    native.cc_test(**_with_headers("common_test", with_seed(arguments.get("deps", []), arguments)))

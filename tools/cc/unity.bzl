@@ -3,7 +3,7 @@
 Declare targets with unity_library and unity_test, and end the BUILD file with unity_build(). See README.md.
 """
 
-load(":defs.bzl", "TEST_COPTS", "cc_binary", "cc_library", "with_seed")
+load(":defs.bzl", "cc_binary", "cc_library", "with_seed")
 
 # A unity source combines at most this many files. A higher limit would save little build time, and would slow down the
 # rebuild after every edit.
@@ -96,7 +96,6 @@ def _build_tests(name, tests):
         name = name,
         testonly = True,
         srcs = _join(name, "tests", _union(tests, "textual_hdrs"), 1),
-        copts = TEST_COPTS,
         precompiled = "common_test",
         deps = [test["name"] for test in tests] + ["//tools/cc:unity_test_main"],
     )
