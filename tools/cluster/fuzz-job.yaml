@@ -45,7 +45,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: fuzz
-          image: registry.example/lockstep:0.4.0
+          image: registry.example/lockstep:0.5.0
           command: [lockstep]
           args:
             - fuzz

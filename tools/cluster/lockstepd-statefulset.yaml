@@ -77,7 +77,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: lockstepd
-          image: registry.example/lockstep:0.4.0
+          image: registry.example/lockstep:0.5.0
           command: [lockstepd]
           args:
             - --name=$(POD)

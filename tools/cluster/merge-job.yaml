@@ -19,7 +19,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: merge
-          image: registry.example/lockstep:0.4.0
+          image: registry.example/lockstep:0.5.0
           command: [lockstep]
           args:
             - merge
