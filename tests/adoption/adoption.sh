@@ -76,6 +76,19 @@ programs_run() {
   "$folder/installed/bin/lockstep" check "$root/tests/histories_test/histories/register.edn"
   "$folder/installed/bin/lockstepd" --version
 }
+# Runs the shell commands $1 on a machine that has only Debian's shared libraries.
+on_stock_debian() {
+  unshare --mount --pid --fork --kill-child "$here/throwaway.sh" "$folder" "$here/stock_libraries.sh" bash -euc "$1"
+}
+programs_run_on_debian() {
+  on_stock_debian "cd '$folder'; installed/bin/lockstepd --version; installed/bin/lockstep fuzz --seeds=5"
+}
+# This shows that the check above can fail: the daemon does not start there without the libraries that came with it.
+lone_program_fails_on_debian() {
+  install -D "$folder/installed/bin/lockstepd" "$folder/lone/bin/lockstepd"
+  on_stock_debian "'$folder/lone/bin/lockstepd' --version 2>&1 | grep 'GLIBCXX_.* not found'"
+}
+debian_has_gcc_16() { dpkg --compare-versions "$(dpkg-query -W -f='${Version}\n' libstdc++6 | head -n 1)" ge 16; }
 # Prints the counts of 30 simulated runs, without their duration and command line. $1 is the program.
 seed_results() {
   "$1" fuzz --start-seed=1 --seeds=30 --output="$folder" --json | python3 -m json.tool | grep -vE '"(seconds|again)"'
@@ -106,6 +119,8 @@ check 'a program with pkg-config' with_pkg_config
 check 'the example in README.md' readme_example_runs
 check 'lockstep-kv_client needs no RocksDB' needs_no_rocksdb lockstep-kv_client
 check 'the programs run from there' programs_run
+check "they run with Debian's own libraries" programs_run_on_debian
+debian_has_gcc_16 || check 'a program fails there without its lib directory' lone_program_fails_on_debian
 check './run fuzz gives the same runs as the installed program' small_simulator_agrees
 
 # ---- These checks run the quick start exactly as it is documented.
@@ -152,7 +167,9 @@ with_bazel() {
 check 'packages are made' ./run package
 check 'each package has the manual' packages_have_manual
 check 'the daemon from its package' unshare --mount --pid --net --fork --kill-child "$here/throwaway.sh" "$folder" \
-  "$here/daemon.sh" "$(echo "$root"/.build/packages/lockstepd_*.deb)"
+  "$here/stock_libraries.sh" "$here/daemon.sh" "$(echo "$root"/.build/packages/lockstepd_*.deb)"
+check 'the tool from its package' on_stock_debian \
+  "cd '$folder'; apt-get install -y -q '$root'/.build/packages/lockstep_*.deb; lockstep fuzz --seeds=5"
 check 'the quick start with CMake' with_packages 'Build with CMake'
 check 'the quick start with pkg-config' with_packages 'Build with pkg-config'
 check 'the quick start with Bazel, by path' with_bazel 'Build with Bazel' "$root"

@@ -13,4 +13,4 @@ mount -t proc proc /mnt/copy/proc
 mount --rbind /dev /mnt/copy/dev
 mkdir -p "/mnt/copy$folder"
 mount --bind "$folder" "/mnt/copy$folder"
-chroot /mnt/copy "$@"
+LOCKSTEP_THROWAWAY=yes chroot /mnt/copy "$@"

@@ -61,7 +61,17 @@ def _with_headers(name, arguments):
 def cc_library(**arguments):
     native.cc_library(**_with_headers("common", arguments))
 
-def cc_binary(precompiled = "common", **arguments):
+def cc_binary(precompiled = "common", private_libraries = None, **arguments):
+    """Declares a program.
+
+    Args:
+      precompiled: The name of the precompiled header in this package.
+      private_libraries: For a program that is installed in PREFIX/bin, the directory in PREFIX/lib where
+        tools/package/install.sh puts the compiler's runtime libraries for it.
+      **arguments: Other attributes of cc_binary.
+    """
+    if private_libraries:
+        arguments["linkopts"] = arguments.get("linkopts", []) + ["-Wl,-rpath,$$ORIGIN/../lib/" + private_libraries]
     native.cc_binary(**_with_headers(precompiled, arguments))
 
 def with_seed(deps, arguments):

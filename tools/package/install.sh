@@ -25,8 +25,21 @@ done
 
 built="$LOCKSTEP_BUILT"
 stage="${LOCKSTEP_STAGE:-}"
+
+# Installs the program $1, and its compiler's runtime libraries in lib/$2, where the program looks first (defs.bzl in
+# tools/cc). A distribution's own are older than GCC 16's, so the program would not start with those.
+put_program() {
+  local library path
+  install -D -m 755 "$1" "$stage$prefix/bin/${1##*/}"
+  for library in libstdc++.so.6 libgcc_s.so.1; do
+    path="$(ldd "$1" | sed -n "s/^\t$library => \(\/.*\) (0x.*/\1/p")"
+    [[ -n $path ]] || { echo "install: $1 does not find GCC's $library; add its directory to LD_LIBRARY_PATH" >&2; exit 1; }
+    install -D -m 644 --strip "$path" "$stage$prefix/lib/$2/$library"
+  done
+}
+
 for name in "${!small_programs[@]}"; do
-  install -D -m 755 "$built/$name" "$stage$prefix/bin/$name"
+  put_program "$built/$name" lockstep
   echo "${small_programs[$name]} is $prefix/bin/$name"
 done
 [[ ${#small_programs[@]} -eq 0 ]] || exit 0
@@ -42,8 +55,8 @@ put() {
   chmod "$1" "$stage$3"
 }
 
-install -D -m 755 "$built/cli/lockstep" "$stage$prefix/bin/lockstep"
-install -D -m 755 "$built/server/lockstepd/lockstepd" "$stage$prefix/bin/lockstepd"
+put_program "$built/cli/lockstep" lockstep
+put_program "$built/server/lockstepd/lockstepd" lockstepd
 for component in "$built"/packaged/*; do
   name="${component##*/}"
   (cd -P "$component/include" && find . -name '*.h' -exec install -D -m 644 {} "$stage$prefix/include/{}" \;)
