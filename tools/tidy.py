@@ -2,7 +2,8 @@
 """Runs tidy.sh on many sources: tools/tidy.py HEADERS SOURCE...
 
 clang-tidy spends most of its time in headers, so related sources are checked as one translation unit. If such a unit
-has a finding or does not compile, it is split. Only the findings in single sources count.
+has a finding or does not compile, it is split, and the cause is printed: rename what clashes. Only the findings in
+single sources count.
 """
 
 import bisect
@@ -65,13 +66,18 @@ def check(headers: str, texts: dict[str, str], unit: list[str]) -> bool:
     joined = UNITS / re.sub(r"[^\w.]", "_", f"{len(unit)}_{unit[0]}")
     joined.write_text(unity.join(texts, unit), encoding="utf-8")
     result = subprocess.run(["tools/tidy.sh", headers, joined], capture_output=True, text=True, errors="replace")
-    return result.returncode == 0 or all([check(headers, texts, part) for part in split(joined, unit, result.stdout)])
+    if result.returncode == 0:
+        return True
+    causes = list(dict.fromkeys(re.findall(r" error: (.*)", result.stdout)))[:3]
+    print(f"lint: splitting {joined}, which costs time: {'; '.join(causes)}", flush=True)
+    return all([check(headers, texts, part) for part in split(joined, unit, result.stdout)])
 
 
 def main() -> int:
     headers, *paths = sys.argv[1:]
     texts = {path: prepare(path, Path(path).read_text(encoding="utf-8")) for path in sorted(paths)}
     UNITS.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tools/tidy.sh", "--precompile"], check=True)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         results = list(pool.map(lambda unit: check(headers, texts, unit), make_units(texts)))
     return 0 if all(results) else 1
