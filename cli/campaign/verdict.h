@@ -20,7 +20,7 @@ std::string RepetitionNote(const Tally& tally);
 std::string ShardGaps(const CampaignSummary& summary);
 
 // Returns the report for a terminal of `width` columns. If nothing has failed, it says in at most 20 lines what was
-// tested, or with `shows_counters`, lists how often each action, fault and goal occurred.
+// tested, or with `shows_counters`, lists how often each action, fault, goal, promise and excuse occurred.
 std::string CampaignText(const CampaignSummary& summary, int width, const Palette& palette,
                          bool shows_counters = false);
 

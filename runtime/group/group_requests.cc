@@ -61,8 +61,8 @@ void Group::VisitUnapplied(absl::FunctionRef<bool(std::string_view command)> vis
 }
 
 absl::StatusOr<RequestId> Group::ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) {
-  if (driver_ == nullptr) return Refuse(0, std::move(done));
-  return driver_->ChangeConfiguration(change, std::move(done));
+  if (driver_ == nullptr || members_ == nullptr) return Refuse(0, std::move(done));
+  return driver_->ChangeConfiguration(change, members_->TellingTheRemoved(change, std::move(done)));
 }
 
 absl::StatusOr<RequestId> Group::TransferLeadership(NodeId target, AnswerDone done) {

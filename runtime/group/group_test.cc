@@ -113,6 +113,15 @@ TEST_F(GroupTest, ALeaderThatRemovedItselfLearnsOfItAfterARestart) {
   EXPECT_EQ(processes_[1]->removal_notices, 1);
 }
 
+TEST_F(GroupTest, AMemberThatChangeConfigurationRemovesIsToldAtOnce) {
+  Bootstrap();
+  const ConfigurationChange change{{{ChangeKind::kRemove, Id(3)}}, Transition::kAuto, {}};
+  ASSERT_EQ(AwaitRequest([&](const AnswerDone& done) { return At(1).ChangeConfiguration(change, done); }).status,
+            absl::OkStatus());
+  clock_.Advance(options_.driver.election_timeout_micros / 4);
+  EXPECT_EQ(processes_[3]->removal_notices, 1);
+}
+
 TEST_F(GroupTest, ANodeThatIsAddedAgainIsNoLongerRemoved) {
   Bootstrap();
   ASSERT_EQ(Await([this](const AnswerDone& done) { At(1).Remove(Id(3), done); }), absl::OkStatus());

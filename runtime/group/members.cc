@@ -195,12 +195,26 @@ void Members::Remove(NodeId node, AnswerDone done) {
                   std::move(done));
   }
   if (absl::Status status = CheckQuorumWithout(node); !status.ok()) return Refuse(status, std::move(done));
-  Change({{{ChangeKind::kRemove, node}}, Transition::kAuto, {}},
-         [this, alive = lifetime_.alive(), node, done = std::move(done)](const Answer& answer) {
-           const bool tells = *alive && answer.status.ok() && node != host_.state().id;
-           if (tells) Send(node, kRemoved, absl::StrCat(answer.index));
-           done(answer);
-         });
+  Change({{{ChangeKind::kRemove, node}}, Transition::kAuto, {}}, done);
+}
+
+AnswerDone Members::TellingTheRemoved(const ConfigurationChange& change, AnswerDone done) {
+  return [this, alive = lifetime_.alive(), members = change.members, done = std::move(done)](const Answer& answer) {
+    if (*alive && answer.status.ok()) {
+      for (const MemberChange& member : members) {
+        if (member.kind == ChangeKind::kRemove && member.node != host_.state().id) TellIfRemoved(member.node);
+      }
+    }
+    done(answer);
+  };
+}
+
+void Members::TellIfRemoved(NodeId node) {
+  const State& state = host_.state();
+  const ConfigurationEntry committed = state.log.ConfigurationAt(state.commit_index);
+  if (committed.index != 0 && !committed.configuration.IsMember(node)) {
+    Send(node, kRemoved, absl::StrCat(committed.index));
+  }
 }
 
 // ---- Addresses -----------------------------------------------------------------------------------------
@@ -265,7 +279,6 @@ void Members::Poll() {
 void Members::Receive(NodeId source, std::string_view bytes) {
   if (bytes.empty() || !CheckAdmitted(source).ok()) return;
   const State& state = host_.state();
-  const ConfigurationEntry committed = state.log.ConfigurationAt(state.commit_index);
   const std::string_view text = bytes.substr(1);
   Index index = 0;
   switch (bytes[0]) {
@@ -276,10 +289,7 @@ void Members::Receive(NodeId source, std::string_view bytes) {
       if (joining_.contains(source) && (text.empty() || text == joining_.at(source).address)) Join(source);
       return;
     case kAmIMember:
-      if (committed.index != 0 && !committed.configuration.IsMember(source)) {
-        Send(source, kRemoved, absl::StrCat(committed.index));
-      }
-      return;
+      return TellIfRemoved(source);
     case kRemoved:
       // Nobody can remove a sole voter without it, so such a notice comes from another history of the group.
       if (IsSoleVoter(state) || !absl::SimpleAtoi(std::string(text), &index)) return;

@@ -63,6 +63,9 @@ class Members {
   // would not be a majority.
   void Remove(NodeId node, AnswerDone done);
 
+  // Returns a callback for `change` that tells each member which the change has removed, and then calls `done`. Such a
+  // member gets no more entries, so it would otherwise keep its clients waiting.
+  AnswerDone TellingTheRemoved(const ConfigurationChange& change, AnswerDone done);
   // Call when the configuration has changed. It is safe to call from a driver observer.
   void OnConfigurationChanged(const ConfigurationEntry& entry);
 
@@ -86,6 +89,7 @@ class Members {
   void AbandonJoin(NodeId node);
   void Join(NodeId node);
   void Send(NodeId dest, char kind, std::string_view text = "");
+  void TellIfRemoved(NodeId node);
   void UseAddresses(const std::vector<MemberAddress>& addresses);
   void TrackMembership();
   void Change(const ConfigurationChange& change, const AnswerDone& done);

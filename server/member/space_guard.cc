@@ -97,11 +97,7 @@ absl::StatusOr<RequestId> SpaceGuard::ChangeConfiguration(const ConfigurationCha
   if (std::ranges::any_of(change.members, adds_voter)) {
     if (absl::Status status = store_addresses_(); !status.ok()) return status;
   }
-  if (change.members.size() != 1 || change.members.front().kind != ChangeKind::kRemove)
-    return node_.ChangeConfiguration(change, std::move(done));
-  // A removed member gets no more entries, so it would keep its clients waiting unless the node tells it.
-  node_.Remove(change.members.front().node, lifetime_.Guard(std::move(done)));
-  return RequestId{0};
+  return node_.ChangeConfiguration(change, std::move(done));
 }
 
 void SpaceGuard::MaybeHandOver() {
