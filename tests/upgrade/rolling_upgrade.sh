@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
-# Tests rolling upgrades and rollbacks with real daemons. FIRST to FIFTH are lockstepd as released in the commits
-# 88e9bd0, 3eb15a3, 77c0248, ef9bbf2 and 72a09da2.
+# Tests rolling upgrades and rollbacks with real daemons. LAST is lockstepd as released in the commit 004e1987, and
+# FIRST to FIFTH as in 88e9bd0, 3eb15a3, 77c0248, ef9bbf2 and 72a09da2.
 #
-#   rolling_upgrade.sh LOCKSTEPD FIRST SECOND THIRD FOURTH FIFTH
+#   rolling_upgrade.sh LOCKSTEPD LAST [FIRST SECOND THIRD FOURTH FIFTH]
 #
 # shellcheck disable=SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-current="$(readlink -f "$1")" first="$(readlink -f "$2")" second="$(readlink -f "$3")" third="$(readlink -f "$4")"
-fourth="$(readlink -f "$5")" fifth="$(readlink -f "$6")"
+mapfile -t daemons < <(readlink -f "$@")
+current="${daemons[0]}" last="${daemons[1]}" first="${daemons[2]:-}" second="${daemons[3]:-}" third="${daemons[4]:-}"
+fourth="${daemons[5]:-}" fifth="${daemons[6]:-}"
 folder="$(mktemp -d)"
 # shellcheck source=/dev/null
 source "$here/../support/cluster.sh"
@@ -123,16 +124,40 @@ restore_with() { # PROGRAM
   write_and_verify 'after the restore'
 }
 
+member_id() { ctl 1 member list | awk -F', ' -v url="${peer_url[$1]}" '$4 == url { print $1 }'; }
+
+# Lets m1 issue the id of a new member that runs PROGRAM, and makes that member a voter, the leader and a former member.
+add_and_remove() { # PROGRAM
+  local id
+  assign_urls 4
+  await 'm1 leads' 'Leadership transferred' etcdctl --endpoints="$ENDPOINTS" move-leader "$(member_id 1)"
+  await 'm4 is added' 'added to cluster' ctl 1 member add m4 --learner --peer-urls="${peer_url[4]}"
+  id="$(member_id 4)"
+  cluster_program="$1" cluster_initial="$cluster_initial,m4=${peer_url[4]}" start_member 4 --initial-cluster-state=existing
+  await 'm4 is promoted' promoted ctl 1 member promote "$id"
+  await 'm4 leads' 'Leadership transferred' etcdctl --endpoints="$ENDPOINTS" move-leader "$id"
+  write_and_verify 'with m4 as the leader'
+  await 'm4 is removed' 'removed from cluster' ctl 1 member remove "$id"
+  retry has_ended 4 || fail 'm4 does not exit'
+  stop_member 4
+  rm -r "$cluster_folder/m4"
+}
+
 # Tests a release that has the current cluster version, so that a rollback needs no downgrade.
 from_same_version() { # COMMIT PROGRAM ENGINE
   begin "from-$1-$3" "$2" --storage-engine="$3" --bcrypt-cost=4
   roll upgraded "$current" 1 2
+  add_and_remove "$2"
+  add_and_remove "$current"
   enable_auth
   roll upgraded "$current" 3
   expect_upgraded
   roll 'rolled back' "$2" 1 2 3
   restore_with "$2"
 }
+
+for engine in memory disk; do from_same_version 004e1987 "$last" "$engine"; done
+[[ -n $first ]] || { echo PASS && exit; }
 
 for engine in memory disk; do
   from_same_version 72a09da2 "$fifth" "$engine"
