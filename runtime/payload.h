@@ -45,10 +45,12 @@ struct Envelope {
   std::string checkpoint_form;
   TransitToken transit_token;  // The token may be null.
   bool is_behind = false;      // The sender of this HeartbeatReply could not serve at once if it became the leader.
-  // The next two fields belong to driver/former_leases.h. If this one is set on a Heartbeat, the receiver may help to
-  // elect another leader within its promise.
+  // This is set on the Heartbeat of a leader whose lease no program can see. If that leader seems to have crashed, the
+  // receiver may help to elect another one within its promise.
   bool allows_early_election = false;
-  int64_t former_lease_micros = 0;  // An earlier leader's lease may last this much longer.
+  // Only release 0.4.0 sends this. It votes within a lease that a program sees, and says how much longer that lease may
+  // last. A message that can make its receiver the leader waits for so long.
+  int64_t former_lease_micros = 0;
 
   friend bool operator==(const Envelope&, const Envelope&) = default;
 };

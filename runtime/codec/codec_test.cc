@@ -220,6 +220,13 @@ TEST(FrameTest, BadSizesAreRefusedBeforeTheyCostMemory) {
   EXPECT_TRUE(frames.empty());
 }
 
+TEST(FrameTest, AnEarlyElectionThatRelease040AllowsIsIgnored) {
+  const Envelope heartbeat{.message = {{1, 0}, {2, 0}, 1, Heartbeat{7, 8}}};
+  const std::string field_8_is_true = "\x40\x01";
+  const std::string header = Join(EncodeMessage(heartbeat)).substr(kFramePrefixBytes) + field_8_is_true;
+  EXPECT_EQ(DecodeMessage({.header = SharedBytes(header)}).value(), heartbeat);
+}
+
 TEST(FrameTest, LargePayloadsStayWhereTheyArrive) {
   Envelope envelope;
   envelope.message = {{1, 0}, {2, 0}, 1, AppendEntries{{}, 0, {{1, 1 << 20, EntryKind::kCommand}}, {}}};

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "runtime/driver/testing/memory_cluster.h"
 
@@ -241,11 +242,11 @@ class PromiseTest : public testing::Test {
     cluster_.observers[number] = &watches_.at(number);
     ASSERT_EQ(cluster_.Start(number), absl::OkStatus());
   }
+  bool Leads(uint32_t number) { return cluster_.driver(number).state().role == Role::kLeader; }
   // Expects that the lease of node 1, which is cut off, ends before another node leads.
   void ExpectNoOverlap() {
     ASSERT_TRUE(watches_[1].leads);
-    const auto leads = [this](uint32_t number) { return cluster_.driver(number).state().role == Role::kLeader; };
-    ASSERT_TRUE(cluster_.clock().RunUntil([&] { return leads(2) || leads(3); }));
+    ASSERT_TRUE(cluster_.clock().RunUntil([this] { return Leads(2) || Leads(3); }));
     EXPECT_FALSE(watches_[1].leads);
   }
 
@@ -268,62 +269,56 @@ TEST_F(PromiseTest, EvidenceOfACrashBreaksNoPromise) {
   ExpectNoOverlap();
 }
 
-// The parameter says whether the successor passes its leadership on at once.
-class EarlyElectionTest : public PromiseTest, public testing::WithParamInterface<bool> {};
+// The parameter says whether the leader's program sees the lease through lease reads, or else through OnLeading.
+class VisibleLeaseTest : public PromiseTest, public testing::WithParamInterface<bool> {};
 
-TEST_P(EarlyElectionTest, TheSuccessorServesAtOnceButActsOnlyAfterTheFormerLease) {
-  // Only node 2 has promised enough for the lease, and node 3 is the first to campaign.
-  cluster_.options.serves_lease_reads = false;
-  for (const uint32_t number : {1, 2, 3}) Start(number, number == 3 ? kSecond : 4 * kSecond);
+TEST_P(VisibleLeaseTest, BindsEveryFollower) {
+  for (const uint32_t number : {1, 2, 3}) {
+    cluster_.options.serves_lease_reads = number == 1 && GetParam();
+    cluster_.options.reports_leading = number == 1 && !GetParam();
+    Start(number, kSecond);
+  }
+  // What an earlier leader has allowed does not hold for the target of its transfer.
+  cluster_.Lead(2);
   cluster_.Lead(1);
-  cluster_.clock().Advance(kSecond);
+  const int64_t until = cluster_.driver(1).state().leading.lease_until_micros;
+  ASSERT_GT(until, cluster_.clock().now_micros() + kSecond / 2);
   cluster_.cut_off = {1};
   cluster_.ReportGone(1);
-  cluster_.clock().Advance(kSecond);
-  const uint32_t successor = cluster_.driver(2).state().leader.number;
-  ASSERT_GT(successor, 1U);
-  EXPECT_TRUE(cluster_.Propose(successor, "key=value").ok());
-  if (GetParam()) {
-    const NodeId other{5 - successor, 0};
-    const auto transfer = [&](const AnswerDone& done) {
-      return cluster_.driver(successor).TransferLeadership(other, done);
-    };
-    ASSERT_TRUE(cluster_.Await(transfer).ok());
-  }
-  ASSERT_TRUE(watches_[1].leads);
-  ASSERT_TRUE(cluster_.clock().RunUntil([this] { return watches_[2].leads || watches_[3].leads; }, 7 * kSecond / 2));
-  EXPECT_FALSE(watches_[1].leads);
+  ASSERT_TRUE(cluster_.clock().RunUntil([this] { return Leads(2) || Leads(3); }));
+  EXPECT_GT(cluster_.clock().now_micros(), until);
 }
 
-INSTANTIATE_TEST_SUITE_P(Successors, EarlyElectionTest, testing::Bool());
+INSTANTIATE_TEST_SUITE_P(Views, VisibleLeaseTest, testing::Bool());
 
-TEST_F(PromiseTest, ALeaseThatServesNoReadsDelaysNoFailover) {
+TEST_F(PromiseTest, ALeaseThatNoProgramSeesDelaysNoFailover) {
   cluster_.options.serves_lease_reads = false;
-  for (const uint32_t number : {1, 2, 3}) Start(number, kSecond);
-  cluster_.Lead(1);
-  cluster_.Stop(1);
-  cluster_.ReportGone(1);
-  EXPECT_LE(cluster_.MicrosUntilLeader(), kSecond / 4);
-}
-
-TEST_F(PromiseTest, ALeaderThatServesLeaseReadsBindsEveryFollower) {
   for (const uint32_t number : {1, 2, 3}) {
-    cluster_.options.serves_lease_reads = number == 1;
+    cluster_.options.reports_leading = number != 1;
     Start(number, kSecond);
   }
   cluster_.Lead(1);
-  cluster_.cut_off = {1};
+  EXPECT_FALSE(watches_[1].leads);
+  cluster_.Stop(1);
   cluster_.ReportGone(1);
-  ExpectNoOverlap();
+  EXPECT_TRUE(cluster_.clock().RunUntil([this] { return watches_[2].leads || watches_[3].leads; }, kSecond / 4));
 }
 
-TEST_F(PromiseTest, AVoterThatMayNotKnowTheRulePreventsAnEarlyElection) {
-  cluster_.options.serves_lease_reads = false;
-  for (const uint32_t number : {1, 2, 3}) Start(number, kSecond, /*has_lease=*/number != 3);
+// Release 0.4.0 votes within a lease, and says how much of it may be left.
+TEST_F(PromiseTest, AVoteWithinAFormerLeaseCountsOnlyAfterIt) {
+  for (const uint32_t number : {1, 2, 3}) Start(number, kSecond);
   cluster_.Lead(1);
-  cluster_.cut_off = {1};
-  cluster_.ReportGone(1);
-  ExpectNoOverlap();
+  cluster_.cut_off = {1, 2, 3};
+  const Term term = cluster_.term(2);
+  const auto receive = [this](Term of, const MessageBody& body) {
+    cluster_.driver(2).Receive({.message = {{1, 0}, {2, 0}, of, body}, .former_lease_micros = kSecond / 4});
+    cluster_.clock().Advance(kSecond / 5);
+    const Role before = cluster_.driver(2).state().role;
+    cluster_.clock().Advance(kSecond / 10);
+    return std::pair(before, cluster_.driver(2).state().role);
+  };
+  EXPECT_EQ(receive(term, TimeoutNow{}), std::pair(Role::kFollower, Role::kCandidate));
+  EXPECT_EQ(receive(term + 1, RequestVoteReply{term + 1, false, true}), std::pair(Role::kCandidate, Role::kLeader));
 }
 
 TEST_F(PromiseTest, ARestartWithAShorterTimeoutKeepsTheFormerPromise) {

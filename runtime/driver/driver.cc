@@ -36,6 +36,11 @@ bool IsIdleStep(const Event& event, const EffectSink& effects) {
          (effects.empty() || !std::holds_alternative<effect::RoleChanged>(effects[effects.size() - 1]));
 }
 
+// Returns true for the messages that can make their receiver the leader.
+bool MakesLeader(const MessageBody& body) {
+  return std::holds_alternative<RequestVoteReply>(body) || std::holds_alternative<TimeoutNow>(body);
+}
+
 // Moves runs of small payloads into shared blocks. The cache then frees a few blocks instead of two for each command,
 // long after their last use, and a run goes to a peer as one piece.
 void PackSmallPayloads(std::span<Payload> payloads) {
@@ -265,7 +270,7 @@ void Driver::TakeInput(Queued&& queued) {
                         std::min(state_.commit_index, state_.storage.durable_index));
   if (catch_up_index_ == 0) FindCatchUpIndex();
   if (state_.role == Role::kLeader) log_clock_.Observe(state_);
-  leadership_.Look(state_, /*must_wait=*/former_leases_.MayHold(input_.now));
+  if (options_.reports_leading) leadership_.Look(state_);
   if (step_observer_ != nullptr) step_observer_->OnStep(input_, state_, effects_);
   CarryOutAll();
   if (std::holds_alternative<input::SnapshotTaken>(input_.event)) {
@@ -382,8 +387,13 @@ void Driver::Stop(absl::Status why) {
 void Driver::Receive(Envelope envelope) {
   if (!turn_scheduled_) Prefetch();
   if (envelope.group != options_.group) return;
-  former_leases_.OnReceived(state_, envelope);
   const Message& message = envelope.message;
+  if (envelope.former_lease_micros > 0 && MakesLeader(message.body)) {
+    const int64_t delay = std::exchange(envelope.former_lease_micros, 0);
+    host_.scheduler.RunAfter(delay, lifetime_.Guard([this, envelope] { Receive(envelope); }));
+    return;
+  }
+  if (envelope.allows_early_election) released_term_ = std::max(released_term_, message.term);
   if (std::holds_alternative<HeartbeatReply>(message.body) ||
       std::holds_alternative<AppendEntriesReply>(message.body)) {
     if (state_.configuration().IsMember(message.source)) peer_activity_.OnResponse(message.source);
@@ -435,8 +445,7 @@ void Driver::OnPeerGone(NodeId peer) {
 }
 
 void Driver::HastenElection() {
-  if (!timeouts_->Hasten(state_, former_leases_.AllowsEarlyElection(state_))) return;
-  if (state_.options.lease_micros > 0) former_leases_.Expect(options_.election_timeout_micros);
+  if (!timeouts_->Hasten(state_, /*is_released=*/released_term_ == state_.current_term)) return;
   SetElectionTimer(timeouts_->BeginElectionTimer(DrawElectionTimeout(), state_));
 }
 

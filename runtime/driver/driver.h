@@ -29,7 +29,6 @@
 #include "runtime/driver/apply_delay.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/deliveries.h"
-#include "runtime/driver/former_leases.h"
 #include "runtime/driver/host.h"
 #include "runtime/driver/leadership.h"
 #include "runtime/driver/log_clock.h"
@@ -289,7 +288,7 @@ class Driver final : public Consensus, public MessageReceiver {
   std::unique_ptr<OpenOutcomes> open_outcomes_;  // This is null until the node has lost its leadership.
   bool holds_transfers_ = false;                 // This saves the steps of an idle group a look at `handover_`.
 
-  FormerLeases former_leases_;
+  Term released_term_ = 0;  // The leader of this term has allowed an early election.
   Leadership leadership_;
   Timer outcome_timer_;
   Timer former_promise_timer_;  // While this is set, the node neither votes nor asks for votes.

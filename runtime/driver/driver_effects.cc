@@ -75,7 +75,10 @@ void Driver::FreeSends(WriteId id, bool done) {
 // ---- Network -------------------------------------------------------------------------------------------
 
 void Driver::Send(Envelope&& envelope) {
-  former_leases_.Describe(input_.now, state_, envelope);
+  // Evidence of a crash may be false, so only a lease on which no program relies may be cut short.
+  envelope.allows_early_election = state_.options.lease_micros > 0 && !options_.serves_lease_reads &&
+                                   !options_.reports_leading &&
+                                   std::holds_alternative<Heartbeat>(envelope.message.body);
   if (deliveries_.Track(envelope)) host_.sender.Send(std::move(envelope));
 }
 

@@ -101,7 +101,6 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
                                                                                if (observer_ != nullptr)
                                                                                  observer_->OnSlowingFor(member);
                                                                              }})),
-      former_leases_(host.clock, options.serves_lease_reads),
       leadership_(host.clock, host.scheduler,
                   {[this](Term term) {
                      if (observer_ != nullptr) observer_->OnLeading(term);

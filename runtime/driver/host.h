@@ -43,9 +43,9 @@ struct DriverOptions {
   NodeId id;
   uint64_t group = 0;
   Options core = {.defers_to_rivals = true};
-  // A node tolerates a silent leader for at least this long, and for longer after recent delays. Without lease reads,
-  // it waits for only a fraction of it once the leader's port refuses connections. Choose the longest pause of a
-  // process or a link that should cause no election. The value may differ between nodes.
+  // A node tolerates a silent leader for at least this long, and for longer after recent delays. Unless a program
+  // relies on that leader's lease, it waits for only a fraction of it once the leader's port refuses connections.
+  // Choose the longest pause of a process or a link that should cause no election. The value may differ between nodes.
   int64_t election_timeout_micros = 500'000;
   // Each draw exceeds the timeout by less than this share of it: little is soon over, much seldom splits a vote [Raft
   // §9.3].
@@ -81,9 +81,12 @@ struct DriverOptions {
   // The node takes part in no election for this long after its start. Group sets it if the node had a longer election
   // timeout before, on which a leader's lease may still rely (group/promise_record.h).
   int64_t former_promise_micros = 0;
-  // If false, the lease guards only OnLeading, and lease reads are served as linearizable ones. A crashed leader is
-  // then replaced before its lease ends. Group clears this unless the program has set `core.lease_micros`.
+  // If false, lease reads are served as linearizable ones. Group clears this unless the program has set
+  // `core.lease_micros`.
   bool serves_lease_reads = true;
+  // If false, OnLeading is never called. Node and MultiNode set this to whether the program has an observer. Only a
+  // leader that has neither this nor lease reads is replaced before its lease ends, if it seems to have crashed.
+  bool reports_leading = true;
 };
 
 // Returns the least time that a node which has just started waits for a leader.
@@ -107,7 +110,7 @@ class DriverObserver {
   virtual void OnRoleChanged(const effect::RoleChanged&) {}
   virtual void OnConfigurationChanged(const ConfigurationEntry&) {}
   // From when until when this node may act as the leader of `term` outside the log, too (driver/leadership.h): no other
-  // one may meanwhile. Begins once everything committed before is applied; may come again in the same term. Only where
+  // is elected then. Begins once everything committed before is applied; may come again in the same term. Only where
   // leases are on (Options::lease_micros, or GroupOptions::derives_lease as by default in a Node), on a quorum.
   virtual void OnLeading(Term) {}
   virtual void OnSteppingDown(Term) {}

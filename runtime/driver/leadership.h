@@ -3,8 +3,8 @@
 // A node gets OnLeading(term) once it is elected, has applied the entries of earlier terms, and is confirmed by a
 // quorum. It may then act as the leader until OnSteppingDown(term), which it gets when its lease expires or is revoked.
 //
-// While a leader's lease is valid, no other node is elected (core/read.h), or else that node waits (former_leases.h).
-// So as long as this node's thread runs, it gets OnSteppingDown before the next leader gets OnLeading. If the whole
+// While a leader's lease is valid, no other node is elected (core/read.h), even if this one seems to have crashed.
+// So as long as this node's thread runs, it gets OnSteppingDown before the next leader commits anything. If the whole
 // process is paused, however, the lease may expire meanwhile. On resuming, the node calls OnSteppingDown first, but the
 // program's other threads may write before that call, although there is a new leader. To be safe, the external storage
 // must reject writes from earlier terms.
@@ -30,8 +30,8 @@ class Leadership {
 
   // Notifies the program if this node has gained or lost leadership. Call it after each step of the Raft core and
   // before performing the step's effects, so that the program is notified before any message that ends the lease is
-  // sent. `must_wait` says that an earlier leader's lease may still be valid.
-  void Look(const State& state, bool must_wait = false) {
+  // sent.
+  void Look(const State& state) {
     const LeaderState& leading = state.leading;
     const bool leads = state.role == Role::kLeader && state.options.lease_micros > 0 && !leading.lease_revoked &&
                        state.applied_index >= leading.term_start_index;
@@ -39,7 +39,7 @@ class Leadership {
     until_micros_ = leading.lease_until_micros;
     const int64_t left = Left();
     if (!leads || left <= 0 || (term_ != 0 && term_ != state.current_term)) End();
-    if (!leads || left <= 0 || term_ != 0 || must_wait) return;
+    if (!leads || left <= 0 || term_ != 0) return;
     term_ = state.current_term;
     timer_.Set(left, [this] { OnTimer(); });
     callbacks_.leading(term_);

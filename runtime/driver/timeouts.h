@@ -8,7 +8,7 @@
 //   does anything else                                           the timeout in force (silence.h)
 //
 // Only pre-votes follow a shortened timer, so false evidence deposes no leader that a quorum still hears. A lease binds
-// a node for the configured timeout, unless its leader has allowed an early election (former_leases.h).
+// a node for the configured timeout, unless its leader has allowed an early election (Envelope, payload.h).
 //
 // A quorum check waits for the timeout in force, and beyond that while a quorum that responds is as slow as measured.
 // A leader with a lease spaces its heartbeats by their round trip.
@@ -54,7 +54,7 @@ class Timeouts {
   // Takes the evidence that the node's leader has crashed, so that its silence lengthens no timeout.
   void OnLeaderGone() { silence_.OnLeaderGone(); }
   // Call this if the node's leader seems to have crashed or stepped down. Returns true if the election timer must then
-  // begin again. `is_released` is FormerLeases::AllowsEarlyElection.
+  // begin again. `is_released` says that the leader has allowed an early election.
   bool Hasten(const State& state, bool is_released);
 
   // Returns how much longer a leader's next heartbeat must wait. Only the answers to the latest round extend a lease,

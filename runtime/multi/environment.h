@@ -44,8 +44,8 @@ class ReplicaDisks {
 // Each hook is optional, and is called on the scheduler's thread. A hook must not call the GroupSet.
 struct GroupSetHooks {
   // Returns the observer for a replica that is about to start, or null. The observer is destroyed right after the
-  // replica's Group.
-  std::function<std::unique_ptr<NodeObserver>(GroupId group, const GroupOptions& options)> make_observer;
+  // replica's Group. The hook may clear `options.driver.reports_leading`, and must change nothing else.
+  std::function<std::unique_ptr<NodeObserver>(GroupId group, GroupOptions& options)> make_observer;
   // Reports that a replica could not be opened, or that its files could not be deleted yet.
   std::function<void(GroupId group, NodeId replica, const absl::Status& why)> replica_failed;
   // Reports that the removal of a replica begins. Its Group is destroyed in the scheduler's next task.

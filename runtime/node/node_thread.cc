@@ -62,7 +62,7 @@ absl::StatusOr<std::unique_ptr<NodeThread>> NodeThread::Start(const NodeOptions&
   NodeOptions used = options;
   if (options.driver.machine_thread && (observer != nullptr || options.log != nullptr)) {
     impl->observer_thread = std::make_unique<ObserverThread>(observer, options.driver.heartbeat_micros);
-    observer = impl->observer_thread.get();
+    if (observer != nullptr) observer = impl->observer_thread.get();
     used.log = impl->observer_thread->WrapLog(options.log);
   }
   auto node = Node::Start(impl->loop, used, machine, observer);

@@ -26,7 +26,7 @@ class StepWriter final : public sim::Observer {
   // Begins a run called `name` on `out`. If `may_have_gaps` is true, Gap() may be called.
   StepWriter(std::FILE* out, std::string_view name, bool may_have_gaps = false);
 
-  // Leaves out the times and the leases, unless `scenario` has lease reads. A lease that guards only OnLeading does not
+  // Leaves out the times and the leases, unless `scenario` has lease reads. A derived lease does not always
   // keep the next leader from being elected, so it is not the lease of the proof.
   void FitTo(const sim::Scenario& scenario) { has_leases_ = scenario.options.lease_micros != 0; }
 

@@ -73,7 +73,7 @@ OutgoingRecord EncodeMessageRecord(const Envelope& envelope, uint32_t applicatio
   OutgoingRecord record;
   // A heartbeat or a reply that says more than usual takes the general form, which every release can read.
   const auto* heartbeat = std::get_if<Heartbeat>(&message.body);
-  if (heartbeat != nullptr && !envelope.allows_early_election && envelope.former_lease_micros == 0) {
+  if (heartbeat != nullptr && !envelope.allows_early_election) {
     record.head = RecordPrefix(TransportRecordKind::kHeartbeat, label, kHeartbeatBytes, 0, kHeartbeatBytes);
     AppendLittle(record.head, message.term);
     AppendLittle(record.head, heartbeat->commit_index);

@@ -41,7 +41,7 @@ absl::StatusOr<Envelope> DecodeFirst(const Frame& frame) {
 std::vector<Envelope> SmallMessages() {
   return {Labelled(Heartbeat{7, 8}),
           Labelled(Envelope{.message = {.body = Heartbeat{7, 8}}, .allows_early_election = true}),
-          Labelled(Envelope{.message = {.body = Heartbeat{7, 8}}, .former_lease_micros = 9}),
+          Labelled(Envelope{.message = {.body = TimeoutNow{}}, .former_lease_micros = 9}),
           Labelled(HeartbeatReply{8}),
           Labelled(HeartbeatReply{8, 400'000}),
           Labelled(HeartbeatReply{8}, "form"),

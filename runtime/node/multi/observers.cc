@@ -75,9 +75,7 @@ void ProcessObservers::Log(LogSeverity severity, std::string line) {
 
 GroupSetHooks ProcessObservers::hooks() {
   GroupSetHooks hooks;
-  hooks.make_observer = [this](GroupId group, const GroupOptions& options) {
-    return MakeReplicaObserver(group, options);
-  };
+  hooks.make_observer = [this](GroupId group, GroupOptions& options) { return MakeReplicaObserver(group, options); };
   hooks.replica_failed = [this](GroupId group, NodeId replica, const absl::Status& why) {
     Log(LogSeverity::kError, absl::StrCat("group ", group, ": node ", ToString(replica), ": ", why.message()));
   };
@@ -87,8 +85,9 @@ GroupSetHooks ProcessObservers::hooks() {
   return hooks;
 }
 
-std::unique_ptr<NodeObserver> ProcessObservers::MakeReplicaObserver(GroupId group, const GroupOptions& options) {
+std::unique_ptr<NodeObserver> ProcessObservers::MakeReplicaObserver(GroupId group, GroupOptions& options) {
   std::unique_ptr<NodeObserver> program = options_.make_observer ? options_.make_observer(group) : nullptr;
+  options.driver.reports_leading = program != nullptr;
   std::unique_ptr<NodeObserver> logger;
   if (log_thread_ != nullptr) {
     const auto log = [this, group](LogSeverity severity, const std::string& line) {

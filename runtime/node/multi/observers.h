@@ -31,7 +31,7 @@ class ProcessObservers final : public PeersObserver {
   void OnTrouble(const std::string& whom, const absl::Status& why) override;
 
  private:
-  std::unique_ptr<NodeObserver> MakeReplicaObserver(GroupId group, const GroupOptions& options);
+  std::unique_ptr<NodeObserver> MakeReplicaObserver(GroupId group, GroupOptions& options);
 
   const MultiNodeOptions& options_;
   SharedRecorder* const recorder_;
