@@ -136,6 +136,7 @@ TEST_F(ReplicaDivergenceTest, EqualStatesPassWhileCommandsAreApplied) {
 }
 
 TEST_F(ReplicaDivergenceTest, TheComparisonNamesTheMinority) {
+  options_.stops_if_diverged = false;
   Bootstrap();
   EXPECT_EQ(Compare(2).code(), absl::StatusCode::kUnavailable);
   ASSERT_EQ(Compare(1), absl::OkStatus());
@@ -149,15 +150,61 @@ TEST_F(ReplicaDivergenceTest, TheComparisonNamesTheMinority) {
   EXPECT_EQ(ProcessOf(3).stopped, absl::OkStatus());
 }
 
-TEST_F(ReplicaDivergenceTest, WithoutAMajorityNobodyIsStopped) {
-  options_.stops_if_diverged = true;
+TEST_F(ReplicaDivergenceTest, ALeaderThatDiffersStopsAndDoesNotStartAgain) {
+  options_.derives_lease = true;
   Bootstrap();
-  Corrupt(2, "k=two");
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  Corrupt(1);
+  At(1).TakeSnapshot();
+  EXPECT_EQ(Compare(1).code(), absl::StatusCode::kDataLoss);
+  EXPECT_THAT(std::string(ProcessOf(1).stopped.message()), HasSubstr("differs from the majority"));
+  EXPECT_EQ(ProcessOf(1).diverged, std::vector{Id(1)});
+  EXPECT_FALSE(ProcessOf(1).leads);
+  EXPECT_EQ(At(1).status().role, Role::kFollower);
+  for (const ReadLevel level : {ReadLevel::kLinearizable, ReadLevel::kLease, ReadLevel::kStale}) {
+    EXPECT_FALSE(Read(1, "k", level).ok());
+  }
+  processes_.erase(1);
+  disks_[1].Crash([] { return false; });
+  EXPECT_THAT(std::string(TryStart(1).message()), HasSubstr("the file 'diverged'"));
+  clock_.Advance(3 * kSecond);
+  EXPECT_EQ(Read(2, "k").reply, "v");
+}
+
+// The parameter says whether the third voter is down, or else has a third state.
+class UndecidedDivergenceTest : public ReplicaDivergenceTest, public testing::WithParamInterface<bool> {};
+
+TEST_P(UndecidedDivergenceTest, AllStopUntilTheOperatorChoosesAState) {
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(kSecond);
+  Corrupt(1, "k=one");
   Corrupt(3, "k=three");
+  if (GetParam()) processes_.erase(3);
   EXPECT_EQ(Compare(1).code(), absl::StatusCode::kDataLoss);
   clock_.Advance(kSecond);
-  EXPECT_EQ(ProcessOf(2).diverged, std::vector{kNoNode});
-  EXPECT_EQ(Put(1), absl::OkStatus());
+  for (const uint32_t number : {1, 2}) {
+    EXPECT_EQ(ProcessOf(number).diverged, std::vector{kNoNode});
+    EXPECT_THAT(std::string(ProcessOf(number).stopped.message()), HasSubstr("No majority agrees"));
+    EXPECT_FALSE(Read(number, "k").ok());
+    EXPECT_TRUE(absl::IsDataLoss(TryStart(number)));
+  }
+  options_.former.emplace().cluster = options_.cluster++;
+  Start(2);
+  clock_.Advance(3 * kSecond);
+  EXPECT_EQ(Read(2, "k").reply, "v");
+}
+
+INSTANTIATE_TEST_SUITE_P(ThirdVoters, UndecidedDivergenceTest, testing::Bool());
+
+TEST_F(ReplicaDivergenceTest, ProgramsOfDifferentVersionsAreNotCompared) {
+  options_.application_version = 3;
+  Bootstrap();
+  options_.application_version = 4;
+  Restart(3, 0);
+  Corrupt(3, "format=new");
+  EXPECT_THAT(std::string(Compare(1).message()), HasSubstr("node 3 did not report"));
+  EXPECT_EQ(ProcessOf(3).stopped, absl::OkStatus());
 }
 
 TEST_F(ReplicaDivergenceTest, AMemberThatIsDownIsNamed) {
@@ -168,12 +215,12 @@ TEST_F(ReplicaDivergenceTest, AMemberThatIsDownIsNamed) {
 
 TEST_F(ReplicaDivergenceTest, StatesAreComparedAfterAStartAndPeriodically) {
   options_.state_check_micros = 60 * kSecond;
-  options_.stops_if_diverged = true;
   Bootstrap();
   Start(2);
   Corrupt(2);
   clock_.Advance(8 * kSecond);
   EXPECT_EQ(ProcessOf(2).stopped.code(), absl::StatusCode::kDataLoss);
+  disks_[2].Remove("diverged");
   Start(2);
   clock_.Advance(10 * kSecond);
   Corrupt(3);

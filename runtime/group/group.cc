@@ -16,6 +16,7 @@
 #include "runtime/group/clients/client_addresses.h"
 #include "runtime/group/clients/client_port.h"
 #include "runtime/group/cluster_version.h"
+#include "runtime/group/divergence_record.h"
 #include "runtime/group/forwarding_observer.h"
 #include "runtime/group/kind_exchange.h"
 #include "runtime/group/machine_kind.h"
@@ -78,8 +79,10 @@ class Group::Relay final : public ForwardingObserver {
   }
   void OnStopped(const absl::Status& why) override {
     if (group_.client_port_ != nullptr) group_.client_port_->OnRoleChanged();
-    ForwardingObserver::OnStopped(why);
+    if (!std::exchange(withholds_stop_, false)) ForwardingObserver::OnStopped(why);
   }
+  // Keeps the next OnStopped from the program.
+  void WithholdStop() { withholds_stop_ = true; }
 
  private:
   void OnClusterChanged() {
@@ -89,6 +92,7 @@ class Group::Relay final : public ForwardingObserver {
 
   Group& group_;
   Term leader_term_ = 0;
+  bool withholds_stop_ = false;
 };
 
 // Forwards client requests to the group without adding a session header, because clients have added one already.
@@ -165,6 +169,10 @@ absl::Status Group::Start(const GroupParts& parts) {
   if (options_.checks_machine_kind && records_ == nullptr) {
     const absl::Status status = CheckMachineKind(host_.files, data_, MachineKindOf(parts.machine));
     if (!status.ok()) return NamingDirectory(options_, status);
+  }
+  if (records_ == nullptr) {
+    if (const absl::Status status = CheckNotDiverged(host_.files); !status.ok())
+      return NamingDirectory(options_, status);
   }
   relay_ = std::make_unique<Relay>(*this, parts.observer);
   transport_ = parts.transport;
@@ -331,7 +339,8 @@ void Group::StartMachineParts() {
   const uint32_t version = sessions_ != nullptr ? sessions_->supported_version() : 0;
   kind_exchange_ = std::make_unique<KindExchange>(host, MachineKindOf(parts_->machine));
   if (version != 0) version_keeper_ = std::make_unique<ClusterVersionKeeper>(host, *sessions_);
-  comparison_ = std::make_unique<StateComparison>(host, version);
+  comparison_ = std::make_unique<StateComparison>(host, version != 0 ? version : options_.application_version,
+                                                  std::bind_front(&Group::StopAsDiverged, this));
 }
 
 // Destroys the components that monitor the state machine. They refer to the driver, so call this before destroying it.
@@ -345,7 +354,7 @@ void Group::StopAsOlderCopy(const absl::Status& why) {
   // Mark the data directory as rolled back, so that the next start fails at once. Otherwise the node could vote before
   // a peer reports the rollback again.
   const absl::Status marked = records_ == nullptr ? RefuseDirectory(host_.files, why) : absl::OkStatus();
-  if (records_ != nullptr) records_->SaveRefusal(why);
+  if (records_ != nullptr) records_->SaveRefusal(why, nullptr);
   if (parts_->hooks.older_copy_found) parts_->hooks.older_copy_found(why);
   idle_state_ = state();
   idle_state_.role = Role::kFollower;
@@ -355,6 +364,21 @@ void Group::StopAsOlderCopy(const absl::Status& why) {
   StopMachineParts();
   driver_.reset();
   relay_->OnStopped(stopped_);
+}
+
+// The program may end as soon as it is told, so the record comes first.
+void Group::StopAsDiverged(NodeId accused, const absl::Status& why) {
+  if (records_ == nullptr) {
+    const absl::Status recorded = RecordDivergence(host_.files, why);
+    relay_->OnDiverged(accused, recorded);
+    return driver_->Stop(recorded);
+  }
+  records_->SaveRefusal(why, [this, accused, why] {
+    relay_->OnDiverged(accused, why);
+    relay_->OnStopped(why);
+  });
+  relay_->WithholdStop();
+  driver_->Stop(why);
 }
 
 void Group::Flush() {
@@ -461,10 +485,11 @@ absl::Status Group::ready() const {
 
 NodeStatus Group::status() const {
   const State& state = this->state();
+  const absl::Status& stopped = driver_ == nullptr ? stopped_ : driver_->stopped();
   return {.id = options_.id,
-          .role = state.role,
+          .role = stopped.ok() ? state.role : Role::kFollower,
           .term = state.current_term,
-          .leader = state.leader,
+          .leader = stopped.ok() ? state.leader : kNoNode,
           .first_index = state.log.first_index(),
           .last_index = state.log.last_index(),
           .durable_index = state.storage.durable_index,
@@ -475,7 +500,7 @@ NodeStatus Group::status() const {
           .founding = founder_->status(),
           .awaited = founder_->awaited(),
           .storage = driver_ == nullptr ? absl::OkStatus() : driver_->storage(),
-          .stopped = driver_ == nullptr ? stopped_ : driver_->stopped(),
+          .stopped = stopped,
           .requests = driver_ == nullptr ? 0 : driver_->open_requests(),
           .request_bytes = driver_ == nullptr ? 0 : driver_->open_request_bytes(),
           .is_new = data_.is_new,

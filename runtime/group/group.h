@@ -240,6 +240,7 @@ class Group final : public Consensus {
   void StartMachineParts();
   void StopMachineParts();
   void StopAsOlderCopy(const absl::Status& why);
+  void StopAsDiverged(NodeId accused, const absl::Status& why);
   absl::StatusOr<RequestId> ProposeEncoded(SharedBytes command, AnswerDone done, bool is_repeatable = false);
   // Rejects a request that arrives before the node is ready. `done` gets the error later, from a scheduled task.
   absl::StatusOr<RequestId> Refuse(uint64_t bytes, AnswerDone done);

@@ -80,12 +80,13 @@ struct GroupOptions {
   // The members compare hashes of their states at this interval, and after each start. A comparison reads the whole
   // state, and needs Freeze to yield equal bytes for equal states. If it is 0, only CompareStates compares them.
   int64_t state_check_micros = 0;
-  // If true, a node stops when a majority of the voters agree on a state that differs from its own.
-  bool stops_if_diverged = false;
+  // If true, a node stops when a comparison finds different states and no majority of the voters has its own. It then
+  // refuses to start. False is dangerous: the node goes on, and may answer from a state that it knows to be wrong.
+  bool stops_if_diverged = true;
   // If true and no leader lease is configured (`driver.core.lease_micros` is 0), the leader gets a lease of 4/5 of the
   // election timeout. This enables the observer's OnLeading, which is called only if there is a lease. Lease reads use
-  // only an explicitly configured lease; without one, they are served as linearizable reads. After a crash, the
-  // next leader serves at once, but gets OnLeading only after an election timeout.
+  // only an explicitly configured lease; without one, they are served as linearizable reads. A crashed leader that
+  // has an observer is then replaced only after an election timeout.
   bool derives_lease = false;
 
   // ---- The data directory, network addresses and TLS certificate checks.

@@ -27,7 +27,7 @@ constexpr const char* kCompleteMarker = "whole";
 constexpr const char* kMoving = "moving";  // This marker means: the old files are removed; move the new ones in.
 constexpr const char* kStagedSubdirectories[] = {"log", "snapshots"};
 // These files describe the former members (/runtime/group/bootstrap), so they are obsolete in the new cluster.
-constexpr const char* kFormerMemberFiles[] = {"refused", "testimonies"};
+constexpr const char* kFormerMemberFiles[] = {"diverged", "refused", "testimonies"};
 
 constexpr uint64_t kBatchBytes = 4 << 20;
 constexpr size_t kBatchEntries = 4096;

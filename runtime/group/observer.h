@@ -24,7 +24,7 @@ class NodeObserver : public DriverObserver, public PeersObserver {
   // Reports that this node has been removed from the cluster. It keeps running, without voting, until it is stopped.
   virtual void OnRemoved(const absl::Status& /*why*/) {}
   // A state comparison has found that `node`, which may be this one, differs from a majority of the voters. `node` is
-  // kNoNode if the states differ and no majority agrees.
+  // kNoNode if the states differ and no majority agrees. Unless it is another node, this one stops by default.
   virtual void OnDiverged(NodeId /*node*/, const absl::Status& /*why*/) {}
 };
 

@@ -2,6 +2,8 @@
 #ifndef LOCKSTEP_RUNTIME_GROUP_SHARED_STORAGE_H_
 #define LOCKSTEP_RUNTIME_GROUP_SHARED_STORAGE_H_
 
+#include <functional>
+
 #include "absl/status/status.h"
 #include "runtime/files.h"
 #include "runtime/group/bootstrap/founding.h"
@@ -17,9 +19,9 @@ class GroupRecords : public PositionStore {
  public:
   // Replaces the bootstrap record. `done` runs once it is durable or has failed, and never within the call.
   virtual void SaveFounding(const FoundingRecord& record, Completion done) = 0;
-  // Records that the replica's data was rolled back to an older copy. This record makes later attempts to open the
-  // replica fail.
-  virtual void SaveRefusal(const absl::Status& why) = 0;
+  // Records that the replica's data was rolled back to an older copy, or has diverged. This record makes later attempts
+  // to open the replica fail. `tried` may be null, and runs after the first attempt to write it, never within the call.
+  virtual void SaveRefusal(const absl::Status& why, std::function<void()> tried) = 0;
   // Returns ResourceExhausted if the disk is full and the log's preallocated space is nearly used up.
   virtual absl::Status log_space() const = 0;
   // Returns true if a forced restart of the group began at this replica.

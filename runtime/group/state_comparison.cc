@@ -55,9 +55,10 @@ std::string NodeNames(const NodeSet& nodes) {
 
 }  // namespace
 
-StateComparison::StateComparison(const PartHost& host, uint32_t version)
+StateComparison::StateComparison(const PartHost& host, uint32_t version, Stop stop)
     : host_(host),
       version_(version),
+      stop_(std::move(stop)),
       requests_left_(kFirstRoundRequests),
       next_round_micros_(host.options.state_check_micros == 0 ? 0 : now_micros() + host.options.state_check_micros),
       poll_timer_(host.scheduler),
@@ -228,7 +229,8 @@ void StateComparison::Judge(bool is_overdue) {
     ++passed_;
     diverged_ = absl::OkStatus();
   }
-  if (majority == nullptr && groups.size() > 1 && is_complete) Accuse(kNoNode, groups);
+  // A majority that has confirmed this node can dissolve, when a member leaves or reports a later round.
+  if (majority == nullptr && groups.size() > 1 && is_complete && !round_.has_passed) Accuse(kNoNode, groups);
   for (const auto& [hash, nodes] : groups) {
     if (majority == nullptr || &nodes == majority) continue;
     for (const NodeId node : nodes) Accuse(node, groups);
@@ -244,9 +246,15 @@ void StateComparison::Judge(bool is_overdue) {
 void StateComparison::Accuse(NodeId node, const Groups& groups) {
   if (!round_.accused.insert(node).second) return;
   const absl::Status why = Difference(groups);
-  if (node == kNoNode || node == host_.options.id) diverged_ = why;
-  host_.observer.OnDiverged(node, why);
-  if (node == host_.options.id && host_.options.stops_if_diverged) host_.driver.Stop(why);
+  const bool is_in_doubt = node == kNoNode || node == host_.options.id;
+  if (is_in_doubt) diverged_ = why;
+  if (!is_in_doubt || !host_.options.stops_if_diverged) return host_.observer.OnDiverged(node, why);
+  if (!host_.driver.stopped().ok()) return;
+  const char* const verdict =
+      node == kNoNode ? ". No majority agrees, so this node cannot know whether it is right, and does not serve again. "
+                        "Go on from the node whose state you trust, as after the loss of a majority"
+                      : ". This node differs from the majority, and does not serve again";
+  stop_(node, absl::DataLossError(absl::StrCat(why.message(), verdict)));
 }
 
 void StateComparison::Finish(const absl::Status& status) {

@@ -4,10 +4,14 @@
 // one freezes its state at that index, hashes it in the background and reports the hash to all others. Each member then
 // compares the hashes itself. A member skips the round if it misses the broadcast or installs a snapshot beyond the
 // index. Members that support different versions are not compared, since their snapshots may differ in format.
+//
+// If states differ, only those members go on whose state a majority of the voters has. Without such a majority, no
+// member can know that its state is right, so all that have seen the difference stop.
 #ifndef LOCKSTEP_RUNTIME_GROUP_STATE_COMPARISON_H_
 #define LOCKSTEP_RUNTIME_GROUP_STATE_COMPARISON_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -22,8 +26,10 @@ namespace lockstep::runtime {
 
 class StateComparison {
  public:
+  // `Stop` stops this node for good, and tells the observer that `accused`, this node or kNoNode, has diverged.
+  using Stop = std::function<void(NodeId accused, const absl::Status& why)>;
   // `version` is the newest application version that this node's state machine supports.
-  StateComparison(const PartHost& host, uint32_t version);
+  StateComparison(const PartHost& host, uint32_t version, Stop stop);
   // Answers the pending Compare request, if there is one.
   ~StateComparison();
   StateComparison(const StateComparison&) = delete;
@@ -72,6 +78,7 @@ class StateComparison {
 
   const PartHost host_;
   const uint32_t version_;
+  const Stop stop_;
   Round round_;
   bool is_hashing_ = false;
   // Holds each member's latest state hash, which may belong to a comparison that this node has not begun yet.

@@ -33,7 +33,7 @@ struct ReplicaOptions {
   DriverOptions driver;
   CommandEncoding command_encoding = CommandEncoding::kDetect;
   int64_t state_check_micros = 0;
-  bool stops_if_diverged = false;
+  bool stops_if_diverged = true;
   bool derives_lease = false;
   int64_t member_poll_micros = 1'000'000;
 };

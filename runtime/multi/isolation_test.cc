@@ -28,6 +28,8 @@ class IsolationTest : public GroupSetFixture {
     EXPECT_EQ(LeaderOf(2), 1U);
     EXPECT_EQ(At(1).status(2)->node.term, term);
   }
+
+  bool is_told_ = false;
 };
 
 TEST_F(IsolationTest, AMachineThatThrowsStopsOnlyItsGroup) {
@@ -37,6 +39,30 @@ TEST_F(IsolationTest, AMachineThatThrowsStopsOnlyItsGroup) {
   for (uint32_t number = 1; number <= 3; ++number) EXPECT_FALSE(At(number).status(1)->node.stopped.ok());
   EXPECT_EQ(At(1).usage().requests, 0U);
   EXPECT_EQ(RemoveReplica(1, 1), absl::OkStatus());
+}
+
+TEST_F(IsolationTest, AReplicaThatHasDivergedStaysStopped) {
+  struct Observer final : NodeObserver {
+    explicit Observer(bool& flag) : is_told(flag) {}
+    void OnStopped(const absl::Status& /*why*/) override { is_told = true; }
+    bool& is_told;
+  };
+  hooks_.make_observer = [this](GroupId, const GroupOptions&) { return std::make_unique<Observer>(is_told_); };
+  CreateTwo("map");
+  std::vector<std::string> replies;
+  const Command direct{1, 1, "k=corrupt"};
+  MachineAt(1, 1).map.Apply({&direct, 1}, replies);
+  At(1).Find(1)->CompareStates([](const Answer&) {});
+  // The process ends as soon as its program is told.
+  ASSERT_TRUE(clock_.RunUntil([this] { return is_told_; }));
+  EXPECT_TRUE(absl::IsDataLoss(At(1).status(1)->node.stopped));
+  EXPECT_EQ(At(1).status(2)->node.stopped, absl::OkStatus());
+  LosePower(1);
+  Start(1);
+  clock_.Advance(5 * kSecond);
+  EXPECT_EQ(At(1).status(1)->phase, ReplicaPhase::kFailed);
+  EXPECT_EQ(At(1).status(2)->node.ready, absl::OkStatus());
+  EXPECT_EQ(Read(1, "k").reply, "v");
 }
 
 TEST_F(IsolationTest, AMachineThatHangsGivesUpOnlyItsGroupsLeadership) {

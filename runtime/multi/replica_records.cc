@@ -126,9 +126,10 @@ void ReplicaRecords::SaveFounding(const FoundingRecord& record, Completion done)
   Save({{kBootstrapKey, ToText(record)}}, std::move(done));
 }
 
-void ReplicaRecords::SaveRefusal(const absl::Status& why) {
-  Save({{kRefusedKey, std::string(why.message())}}, [this, why](const absl::Status& status) {
-    if (!status.ok()) scheduler_.RunAfter(retry_micros_, lifetime_.Guard([this, why] { SaveRefusal(why); }));
+void ReplicaRecords::SaveRefusal(const absl::Status& why, std::function<void()> tried) {
+  Save({{kRefusedKey, std::string(why.message())}}, [this, why, tried = std::move(tried)](const absl::Status& status) {
+    if (!status.ok()) scheduler_.RunAfter(retry_micros_, lifetime_.Guard([this, why] { SaveRefusal(why, nullptr); }));
+    if (tried != nullptr) tried();
   });
 }
 

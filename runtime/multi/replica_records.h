@@ -73,7 +73,7 @@ class ReplicaRecords final : public GroupRecords {
   void SaveSuperseded(NodeId member) override;
 
   void SaveFounding(const FoundingRecord& record, Completion done) override;
-  void SaveRefusal(const absl::Status& why) override;
+  void SaveRefusal(const absl::Status& why, std::function<void()> tried) override;
   bool is_survivor() const override;
   std::string LoadPositions() const override;
   void SavePositions(std::string text, Completion done) override;
