@@ -9,6 +9,8 @@
 #include "runtime/group/backup.h"
 #include "runtime/group/recorded_observer.h"
 #include "runtime/node/addresses.h"
+#include "runtime/node/incarnation.h"
+#include "runtime/node/member_ids.h"
 #include "runtime/node/node_metrics.h"
 #include "runtime/node/node_vitals.h"
 #include "runtime/posix/absolute_path.h"
@@ -100,6 +102,7 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(EventLoop& loop, const NodeOpt
                                                   NodeObserver* observer) {
   if (absl::Status status = ValidateNodeOptions(options); !status.ok()) return status;
   NodeOptions used = options;
+  used.driver.reports_leading = observer != nullptr;
   std::unique_ptr<NodeWatch> watch = PrepareIfSimulated(used);
   std::unique_ptr<Node> node(new Node(loop, used, observer, std::move(watch)));
   absl::Status status = node->OpenFiles(machine);
@@ -118,13 +121,13 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(EventLoop& loop, const NodeOpt
 Node::Node(EventLoop& loop, const NodeOptions& options, NodeObserver* observer, std::unique_ptr<NodeWatch> watch)
     : loop_(loop),
       options_(paths::WithAbsolutePaths(options)),
-      logger_(options.log == nullptr ? nullptr : std::make_unique<EventLogger>(options.id, options.log, observer)),
-      observer_(logger_ != nullptr ? logger_.get() : observer),
+      observer_(observer),
       entropy_(loop.calls()),
       watch_(std::move(watch)) {}
 
 Node::~Node() {
   if (group_ != nullptr) group_->Flush();
+  if (member_ids_ != nullptr) member_ids_->Stop();
   if (opening_backup_ != nullptr) {
     opening_backup_({.status = absl::UnavailableError("this node has stopped"), .reason = effect::Reason::kHalted});
   }
@@ -142,6 +145,17 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
   named.directory = WithDirectoryNames(named.directory);
   if (options_.stamps_directories) {
     if (absl::Status status = CheckStamps(*files_, named.directory); !status.ok()) return status;
+  }
+  if (options_.draws_incarnation) {
+    const absl::StatusOr<NodeId> id = ChooseNodeId(*files_, entropy_, options_);
+    if (!id.ok()) return {id.status().code(), absl::StrCat(named.directory, ": ", id.status().message())};
+    // A node that has joined may be restarted with founders that list its given id.
+    if (*id != options_.id) named.founding.reset();
+    named.id = options_.id = *id;
+  }
+  if (options_.log != nullptr) {
+    logger_ = std::make_unique<EventLogger>(options_.id, options_.log, observer_);
+    observer_ = logger_.get();
   }
   auto group = Group::Open({loop_, loop_.urgent(), entropy_, *files_, &machine}, named);
   if (!group.ok()) return group.status();
@@ -196,7 +210,9 @@ absl::Status Node::StartGroup(StateMachine& machine) {
     aside_ = *std::move(aside);
   }
   GroupParts parts{.network = network, .machine = machine, .observer = observer_, .machine_files = aside_.get()};
-  if (watch_ != nullptr) watch_->Attach(parts);
+  if (watch_ != nullptr) watch_->Attach(options_, parts);
+  member_ids_ = std::make_unique<MemberIds>(loop_, network, *group_, options_.draws_incarnation, parts.observer);
+  parts.observer = member_ids_.get();
   return group_->Start(parts);
 }
 
@@ -251,9 +267,15 @@ absl::Status RestoreBackup(const std::string& backup, const NodeOptions& options
   return status;
 }
 
+NodeId Node::FindMember(NodeId given) const { return member_ids_->Find(given); }
+
+absl::StatusOr<RequestId> Node::ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) {
+  return member_ids_->ChangeConfiguration(change, std::move(done));
+}
+
 void Node::AddMember(NodeId node, const std::string& address, AnswerDone done) {
   const absl::Status status = CheckAddress("address", address, true);
-  if (status.ok()) return group_->AddMember(node, address, std::move(done));
+  if (status.ok()) return member_ids_->AddMember(node, address, std::move(done));
   loop_.RunAfter(0, [status, done = std::move(done)] { done({.status = status}); });
 }
 

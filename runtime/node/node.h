@@ -44,6 +44,7 @@
 
 namespace lockstep::runtime {
 
+class MemberIds;
 class MetricsPort;
 class NodeVitals;
 class NodeWatch;
@@ -70,11 +71,9 @@ class Node final : public Consensus {
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override {
     return group_->Read(std::move(query), level, std::move(done));
   }
-  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override {
-    return group_->ChangeConfiguration(change, std::move(done));
-  }
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override;
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override {
-    return group_->TransferLeadership(target, std::move(done));
+    return group_->TransferLeadership(FindMember(target), std::move(done));
   }
   // Succeeds once this node's state includes everything that was committed before the call.
   absl::StatusOr<RequestId> AwaitCurrentState(AnswerDone done) { return group_->AwaitCurrentState(std::move(done)); }
@@ -110,29 +109,31 @@ class Node final : public Consensus {
   // member: it is reached there from now on. Answers: Unavailable if it does not answer there.
   void AddMember(NodeId node, const std::string& address, AnswerDone done);
   // Gives a learner its vote. Answers: Unavailable until it has caught up.
-  void Promote(NodeId node, AnswerDone done) { group_->Promote(node, std::move(done)); }
+  void Promote(NodeId node, AnswerDone done) { group_->Promote(FindMember(node), std::move(done)); }
   // The node hears of it (OnRemoved), now or when it is back. Answers: Unavailable if it would cost the quorum.
-  void RemoveMember(NodeId node, AnswerDone done) { group_->Remove(node, std::move(done)); }
+  void RemoveMember(NodeId node, AnswerDone done) { group_->Remove(FindMember(node), std::move(done)); }
   // Earlier releases used this name.
   void Remove(NodeId node, AnswerDone done) { RemoveMember(node, std::move(done)); }
 
   // ---- The other members.
 
   // Where a member is reached, on this node and until it ends. Goes before what AddMember has replicated.
-  void SetAddress(NodeId peer, const std::string& address) { group_->SetAddress(peer, address); }
+  void SetAddress(NodeId peer, const std::string& address) { group_->SetAddress(FindMember(peer), address); }
   // The member has left: no connection to it is made any more.
-  void Forget(NodeId peer) { group_->Forget(peer); }
+  void Forget(NodeId peer) { group_->Forget(FindMember(peer)); }
   // Where this node listens.
   std::string address() const { return group_->address(); }
   std::map<NodeId, PeerTraffic> traffic() const { return group_->traffic(); }
   // These two support rolling upgrades; see Peers.
-  std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const { return group_->ApplicationVersionOf(peer); }
+  std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const {
+    return group_->ApplicationVersionOf(FindMember(peer));
+  }
   void RequireApplicationVersion(uint32_t minimum) { group_->RequireApplicationVersion(minimum); }
 
   // ---- Notes to the other members, beside the log: see Peers.
 
   void SetNoteReceiver(Peers::ReceiveNote receive) { group_->SetNoteReceiver(std::move(receive)); }
-  void SendNote(NodeId dest, std::string_view bytes) { group_->SendNote(dest, bytes); }
+  void SendNote(NodeId dest, std::string_view bytes) { group_->SendNote(FindMember(dest), bytes); }
 
   // ---- How it is.
 
@@ -144,6 +145,7 @@ class Node final : public Consensus {
   // All that the core knows; `leading.peers` is a leader's view of the others. Changes with every turn.
   const State& state() const override { return group_->state(); }
   Headway headway() const override { return group_->headway(); }
+  // `id` includes the incarnation that the node has drawn.
   const NodeOptions& options() const { return options_; }
   // What opening the log found.
   const LogReport& log_report() const { return group_->log_report(); }
@@ -158,6 +160,7 @@ class Node final : public Consensus {
  private:
   Node(EventLoop& loop, const NodeOptions& options, NodeObserver* observer, std::unique_ptr<NodeWatch> watch);
   absl::Status OpenFiles(StateMachine& machine);
+  NodeId FindMember(NodeId given) const;
   // Returns a path of the data directory that stays valid if the directory is renamed.
   std::string root() const;
   void OpenRecording();
@@ -167,7 +170,7 @@ class Node final : public Consensus {
   void WriteBackup(absl::StatusOr<std::unique_ptr<Files>> files, ReadLevel level);
 
   EventLoop& loop_;
-  const NodeOptions options_;
+  NodeOptions options_;
   std::unique_ptr<NodeObserver> logger_;
   NodeObserver* observer_;  // This is the first of `recorded_`, `logger_` and the program's. Each tells the next.
   // In the order in which each is built on those before it.
@@ -184,6 +187,7 @@ class Node final : public Consensus {
   std::unique_ptr<Network> network_;
   std::unique_ptr<Network> shared_network_;  // Over the other, if the options ask for it.
   std::unique_ptr<Network> client_network_;
+  std::unique_ptr<MemberIds> member_ids_;
   std::unique_ptr<Group> group_;
   std::unique_ptr<NodeVitals> vitals_;  // This is null in a simulation.
   std::unique_ptr<Network> metrics_network_;

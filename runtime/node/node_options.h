@@ -42,6 +42,10 @@ struct NodeOptions : GroupOptions {
   // If true, a start refuses a log and snapshots that come from different copies of `directory`. A program that stamps
   // them together with directories of its own, as the key-value server does, sets it to false.
   bool stamps_directories = true;
+  // If true, a node that joins adds random digits to the incarnation in `id`, so that an older copy of the cluster
+  // cannot issue the same id. Its status has the whole id, and every method also accepts the given one. A program whose
+  // cluster issues random ids itself, as the key-value server's does, sets this to false on all nodes.
+  bool draws_incarnation = true;
 };
 
 // Errors: InvalidArgument naming the field that no node can run with.

@@ -1,5 +1,6 @@
 #include "runtime/node/node.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -269,6 +270,90 @@ TEST_F(NodeTest, AMemberJoinsAndLeaves) {
   EXPECT_EQ(nodes_[leader_]->status().configuration.configuration, Founders(3));
 }
 
+TEST_F(NodeTest, TwoHistoriesGiveAJoiningNodeDifferentIds) {
+  NodeOptions first = OptionsOf(1);
+  first.founding = Founders(1);
+  first.driver.first_election_micros = 10'000;
+  NodeOptions second = OptionsOf(2);
+  second.founding.reset();
+  second.id.incarnation = 7;
+  NodeSet ids;
+  // Two of these draws may be equal, but not all three.
+  for (int history = 0; history < 3; ++history) {
+    for (auto& node : nodes_) node.reset();
+    std::filesystem::remove_all(root_);
+    ASSERT_EQ(Start(1, first), absl::OkStatus());
+    ASSERT_EQ(Start(2, second), absl::OkStatus());
+    ASSERT_EQ(nodes_[1]->WaitUntilReady(kLong), absl::OkStatus());
+    ASSERT_EQ(nodes_[1]->AddMember(second.id, second.listen_address, kLong).status, absl::OkStatus());
+    ASSERT_EQ(nodes_[2]->WaitUntilReady(kLong), absl::OkStatus());
+    const NodeId id = nodes_[2]->status().id;
+    EXPECT_EQ(id.incarnation % 1000, 7U);
+    EXPECT_EQ(nodes_[1]->status().configuration.configuration.learners, NodeSet{id});
+    ids.insert(id);
+  }
+  EXPECT_GT(ids.size(), 1U);
+  // A repetition finds the member.
+  EXPECT_EQ(nodes_[1]->AddMember(second.id, second.listen_address, kLong).status, absl::OkStatus());
+  EXPECT_EQ(nodes_[1]->status().configuration.configuration.learners.size(), 1U);
+}
+
+TEST_F(NodeTest, AJoiningNodeKeepsTheIdThatItHasDrawn) {
+  NodeOptions options = OptionsOf(4);
+  options.founding.reset();
+  const auto restart = [&] {
+    nodes_[4].reset();
+    EXPECT_EQ(Start(4, options), absl::OkStatus());
+    return nodes_[4] != nullptr ? nodes_[4]->status().id : kNoNode;
+  };
+  const NodeId drawn = restart();
+  ASSERT_NE(drawn, options.id);
+  EXPECT_EQ(restart(), drawn);
+  // The first start was interrupted after it had created the log.
+  nodes_[4].reset();
+  ASSERT_TRUE(std::filesystem::remove(options.directory + "/identity"));
+  EXPECT_EQ(restart(), drawn);
+  options.founding = Founders(4);
+  EXPECT_EQ(restart(), drawn);
+  options.founding.reset();
+  options.id = drawn;
+  EXPECT_EQ(restart(), drawn);
+  nodes_[4].reset();
+  options.id = {4, 1};
+  EXPECT_TRUE(absl::IsFailedPrecondition(Start(4, options)));
+}
+
+TEST_F(NodeTest, ANodeThatJoinedWithoutDrawingKeepsItsId) {
+  StartAll();
+  NodeOptions options = OptionsOf(4);
+  options.founding.reset();
+  options.draws_incarnation = false;
+  ASSERT_EQ(Start(4, options), absl::OkStatus());
+  ASSERT_EQ(ProposeSomewhere("a=1").status, absl::OkStatus());
+  const ConfigurationChange add{{{ChangeKind::kAddLearner, options.id}}, Transition::kAuto};
+  EXPECT_THAT(std::string(nodes_[leader_]->ChangeConfiguration(add, kLong).status.message()),
+              testing::HasSubstr("call SetAddress first"));
+  ASSERT_EQ(nodes_[leader_]->AddMember(options.id, options.listen_address, kLong).status, absl::OkStatus());
+  nodes_[4].reset();
+  options.draws_incarnation = true;
+  ASSERT_EQ(Start(4, options), absl::OkStatus());
+  EXPECT_EQ(nodes_[4]->status().id, options.id);
+  EXPECT_EQ(ReadAt(4, "a").reply, "1");
+}
+
+TEST_F(NodeTest, OnlyAProgramsObserverMakesTheLeaseBinding) {
+  NodeOptions options = OptionsOf(1);
+  options.driver.machine_thread = true;
+  options.log = [](LogSeverity, const std::string&) {};
+  NodeObserver own;
+  for (NodeObserver* const observer : {&own, static_cast<NodeObserver*>(nullptr)}) {
+    MapMachine machine;
+    NodeThread::Start(options, machine, observer).value()->Run([observer](Node& node) {
+      EXPECT_EQ(node.group().options().driver.reports_leading, observer != nullptr);
+    });
+  }
+}
+
 TEST_F(NodeTest, WhoIsAddedIsReachedAfterRestartsAndHearsOfItsRemoval) {
   StartAll();
   ASSERT_EQ(ProposeSomewhere("a=1").status, absl::OkStatus());
@@ -292,7 +377,7 @@ TEST_F(NodeTest, WhoIsAddedIsReachedAfterRestartsAndHearsOfItsRemoval) {
     promoted = nodes_[leader_]->Promote(fourth, kLong);
   }
   ASSERT_EQ(promoted.status, absl::OkStatus());
-  EXPECT_TRUE(nodes_[leader_]->status().configuration.configuration.IsVoter(fourth));
+  EXPECT_TRUE(nodes_[leader_]->status().configuration.configuration.IsVoter(nodes_[4]->status().id));
 
   // Nobody says again where anybody is.
   std::string listened[5];

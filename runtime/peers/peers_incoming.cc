@@ -153,6 +153,8 @@ void Peers::Greet(Incoming* incoming, const Hello& hello) {
     if (!status.ok()) reply = {0, std::string(status.message()), options_.self};
   }
   incoming->Write(EncodeHelloReply(reply));
+  // A leader that adds this node asks for its id in this way.
+  if (hello.cluster == options_.cluster && hello.dest == kNoNode) return incoming->Retire();
   const bool is_misdirected = hello.cluster == options_.cluster && hello.dest != options_.self;
   if (is_misdirected && options_.on_misdirected != nullptr && CheckCertificate(*incoming, hello).ok()) {
     options_.on_misdirected(hello);

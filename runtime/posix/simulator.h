@@ -42,8 +42,8 @@ class ProgramLoop : public Loop {
 class NodeWatch {
  public:
   virtual ~NodeWatch() = default;
-  // Inserts the checks of the node's Raft steps.
-  virtual void Attach(GroupParts& parts) = 0;
+  // Inserts the checks of the node's Raft steps. `options` has the id that the node has drawn.
+  virtual void Attach(const NodeOptions& options, GroupParts& parts) = 0;
   virtual void EndStartup(const absl::Status& result) = 0;
 };
 

@@ -84,8 +84,7 @@ class ProgramNodes::Watch final : public runtime::NodeWatch {
       : nodes_(nodes),
         kernel_(nodes.kernel_),
         key_(options.cluster, options.group),
-        id_(options.id),
-        start_(kernel_.BeginSpan(absl::StrCat("Open node ", ToString(id_), " in ", options.directory),
+        start_(kernel_.BeginSpan(absl::StrCat("Open node ", ToString(options.id), " in ", options.directory),
                                  kernel_.ProcessId())) {
     kernel_.PrepareMember();
     kernel_.AtProcessEnd(this, [this] {
@@ -97,11 +96,11 @@ class ProgramNodes::Watch final : public runtime::NodeWatch {
     if (!has_crashed_) kernel_.CancelAtProcessEnd(this);
   }
 
-  void Attach(runtime::GroupParts& parts) override {
+  void Attach(const runtime::NodeOptions& options, runtime::GroupParts& parts) override {
     CheckedGroup& group = nodes_.groups_[key_];
     if (group.checks.id == 0) group.checks.id = ++nodes_.last_group_;
     group_number_ = group.checks.id;
-    parts.observer = &checker_.emplace(nodes_, group, id_, parts.observer);
+    parts.observer = &checker_.emplace(nodes_, group, options.id, parts.observer);
     parts.hooks = checker_->MakeHooks();
     parts.hooks.wrap_snapshots = [this](runtime::SnapshotStore& store) -> runtime::SnapshotStore& {
       return snapshots_.emplace(store, kernel_.Random(UINT32_MAX));
@@ -121,7 +120,6 @@ class ProgramNodes::Watch final : public runtime::NodeWatch {
   ProgramNodes& nodes_;
   Kernel& kernel_;
   const std::pair<uint64_t, uint64_t> key_;
-  const NodeId id_;
   const SpanId start_;
   uint64_t group_number_ = 0;
   std::optional<Checker> checker_;

@@ -39,6 +39,7 @@ class Replica final : public runtime::NodeObserver {
     options.cluster = 42;
     options.id = {static_cast<uint32_t>(std::atoi(argv[0])), 0};
     options.directory = argv[1];
+    options.draws_incarnation = false;  // The test names every member in full, and adds one before it runs.
     options.driver.election_timeout_micros = std::atoll(argv[2]);
     options.driver.heartbeat_micros = options.driver.election_timeout_micros / 10;
     options.driver.snapshot_log_bytes = std::strtoull(argv[3], nullptr, 10);

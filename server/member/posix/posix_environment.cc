@@ -227,6 +227,7 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
   }
   node_options.directory = Resolve(options.directory);
   node_options.stamps_directories = false;
+  node_options.draws_incarnation = false;
   node_options.wrap_network = parts.wrap_network;
   node_options.recording_bytes = settings.recording_bytes;
   // The cluster may have accepted a peer URL that nobody can dial, such as one with port 99999. That member is merely
