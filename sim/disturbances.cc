@@ -79,7 +79,7 @@ Disturbances::Groups Disturbances::Survey() const {
     if (state.role != Role::kLeader || state.current_term < group.term) continue;
     group.lineup.leader = member.server;
     group.lineup.quorum = configuration.joint() ? 0 : static_cast<int>(configuration.voters.size() / 2 + 1);
-    group.lineup.promises_needed = state.options.lease_micros != 0 ? static_cast<int>(configuration.voters.size()) : 0;
+    group.lineup.has_lease = state.options.lease_micros != 0;
     group.term = state.current_term;
     group.last_index = state.log.last_index();
     group.commit_index = state.commit_index;

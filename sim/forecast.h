@@ -14,11 +14,10 @@ namespace lockstep::sim {
 // Lineup describes a group just before a disturbance.
 struct Lineup {
   uint32_t leader = 0;
-  ServerSet running = 0;  // These members run, and have their files.
-  ServerSet voters = 0;   // These of them vote.
-  int quorum = 0;         // So many voters form a majority. It is 0 in a joint configuration.
-  // If the leader holds a lease, this many voters must have promised before it allows an early election.
-  int promises_needed = 0;
+  ServerSet running = 0;   // These members run, and have their files.
+  ServerSet voters = 0;    // These of them vote.
+  int quorum = 0;          // So many voters form a majority. It is 0 in a joint configuration.
+  bool has_lease = false;  // The leader is configured with a lease, or derives one.
 };
 
 struct Forecast {
@@ -38,6 +37,9 @@ struct Forecast {
   bool has_deaf_rival = false;
 };
 
+// Returns true if the program on `server` has an observer, and so sees its lease. In half of the runs in which cuts
+// refuse connections, every other server has none.
+bool HasObserver(const Scenario& scenario, uint32_t server);
 // Returns true if a disturbance of this kind is one event, after which no random fault may strike.
 bool IsInstant(Fault kind);
 // `cut` has the links that the disturbance has cut.

@@ -173,6 +173,7 @@ constexpr Promise kAll[] = {
     {"A removed node learns of its removal", kFull, "Liveness", "removal noticed"},
     // docs/embedding.md
     {"OnSteppingDown runs before another member acts as the leader", kFull, "OneActsAsLeaderProp", "apply-stall"},
+    {"Nobody is elected between OnLeading and OnSteppingDown", kFull, "NoElectionWithinLeaseProp", "partition"},
     {"A restart with a shorter timeout keeps the former promise", kFull, "FormerPromiseProp", "former promise"},
     {"An exception in Apply stops the node and names the entry", kFull, "ExceptionStopsNodeProp",
      "stopped by an exception"},
@@ -183,6 +184,7 @@ constexpr Promise kAll[] = {
     {"A removal that would lose the quorum is refused", kFull, "RemovalKeepsQuorumProp", "removal refused"},
     {"One node's disk is enough for a new cluster", kFull, "SurvivorHasAllProp", "new cluster from a state on disk"},
     {"A requested comparison notices a diverged member", kFull, "DivergenceNoticedProp", "divergence noticed"},
+    {"A node that has diverged does not start again", kFull, "DivergedStaysStoppedProp", "diverged node refused"},
     {"A node's backup restores all that was committed before it", kFull, "BackupRestoresProp", "backup restored"},
     // docs/groups.md
     {"After a move, the new replica votes and the old one is gone", kMulti, "MoveCompletes", "replica moved"},

@@ -77,6 +77,12 @@ void StackNode::Start() {
   }
   if (world_.failed()) return;
   if (faults_.dying()) return Settle();
+  if (IsRefusedAsDiverged(status)) {
+    EndProcess();
+    // The state has only seemed to differ, so the operator lets the node start.
+    disk_.Remove("diverged");
+    return RestartLater(world_.scenario.election_timeout_micros);
+  }
   if (!status.ok()) return Refuse(status);
   if (must_refuse_) {
     return world_.Fail("LostFilesRefusedProp", id_, "started although files that it needs were taken away or damaged");

@@ -208,6 +208,8 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void OnDiverged(NodeId node, const absl::Status& why) override;
   // Returns true if one of the faults of embedding programs explains that the node stops, or does not start.
   bool IsExpectedStop(const absl::Status& why);
+  // Checks the result of a start against an earlier divergence. Returns true if that has refused the start.
+  bool IsRefusedAsDiverged(const absl::Status& start);
 
   // node_checks.cc: what the driver tells and asks.
   void OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) override;
@@ -217,6 +219,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void OnLeading(Term term) override;
   void OnSteppingDown(Term term) override;
   void CheckActsAlone();
+  void CheckNoLeaseIsOpen(const State& leader);
   void CheckNamesDurable();
   void CheckLoopMayWait(const std::string& path);
   void CheckTimers(const Input& input, const State& state);
@@ -257,6 +260,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   bool formed_ = false;      // Its disk says that it takes part.
   absl::Status begun_late_;  // How its driver's start went, where the other founders were awaited.
   bool must_refuse_ = false;
+  bool has_stopped_as_diverged_ = false;  // No operator has let it start since.
   bool intact_ = true;
   bool has_known_leader_ = false;  // These four are of one life.
   bool is_diverged_ = false;

@@ -24,6 +24,9 @@ void StackNode::CheckNamesDurable() {
 // Only a durable state machine may read its own files on the event loop.
 void StackNode::CheckLoopMayWait(const std::string& path) {
   if (!world_.checks.properties || !in_task_ || !is_serving_task_ || muted()) return;
+  // A node that has diverged records that and stops, so it has no heartbeat left to send.
+  if (path.starts_with("diverged")) is_serving_task_ = false;
+  if (!is_serving_task_) return;
   if (durable_ != nullptr && !path.starts_with("log") && !path.starts_with("snapshots")) return;
   world_.Fail("LoopNeverWaitsProp", id_,
               "the event loop waits for " + path + ", so a hung disk would stop its heartbeats");
@@ -102,6 +105,7 @@ void StackNode::OnStep(const Input& input, const State& state, const EffectSink&
   if (muted()) return;
   const bool was_paused = std::exchange(stands_still_, false);
   if (was_paused) CheckActsAlone();
+  if (state.role == Role::kLeader) CheckNoLeaseIsOpen(state);
   has_known_leader_ = has_known_leader_ || state.leader != kNoNode;
   ++world_.step;
   ++world_.events;
@@ -288,6 +292,16 @@ void StackNode::CheckActsAlone() {
     world_.Fail("OneActsAsLeaderProp", id_,
                 "acts as the leader of term " + std::to_string(world_.acting[number_].term) + " while " +
                     std::to_string(other) + " does so of term " + std::to_string(acting.term));
+  }
+}
+
+// Nobody is elected while the leader of an earlier term runs between OnLeading and OnSteppingDown.
+void StackNode::CheckNoLeaseIsOpen(const State& leader) {
+  for (const auto& [other, acting] : world_.acting) {
+    if (acting.term >= leader.current_term || *acting.stands_still) continue;
+    world_.Fail("NoElectionWithinLeaseProp", id_,
+                "leads term " + std::to_string(leader.current_term) + " while " + std::to_string(other) +
+                    " acts as the leader of term " + std::to_string(acting.term));
   }
 }
 

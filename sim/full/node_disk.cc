@@ -32,7 +32,7 @@ void StackNode::Wipe() {
   ++id_.incarnation;
   identity_.node = id_;
   intact_ = true;
-  must_refuse_ = refused_ = formed_ = false;
+  must_refuse_ = refused_ = formed_ = has_stopped_as_diverged_ = false;
   durable_log_ = Log();
   durable_log_at_.reset();
   ++world_.counters.transitions[static_cast<size_t>(Transition::kRejoined)];

@@ -5,8 +5,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "sim/forecast.h"
 #include "sim/full/goals.h"
 #include "sim/full/node.h"
+#include "sim/promises.h"
 #include "sim/settings.h"
 
 namespace lockstep::sim {
@@ -28,6 +30,7 @@ void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
   if (wires_.has_firewalls() && scenario.stack() == Stack::kFull && !scenario.suspends_lease_holders) {
     options.derives_lease = true;
   }
+  options.driver.reports_leading = HasObserver(scenario, number_);
   // Leases must stay safe while an operator raises and lowers the timeout, one restart at a time.
   const bool has_lease = options.derives_lease || scenario.options.lease_micros != 0;
   const bool mixes_timeouts = VariesSettings(scenario) && has_lease && scenario.stack() == Stack::kFull &&
@@ -93,10 +96,25 @@ void StackNode::OnMachineStalled(const absl::Status& status) {
   }
 }
 
-void StackNode::OnDiverged(NodeId node, const absl::Status&) {
+void StackNode::OnDiverged(NodeId node, const absl::Status& why) {
   if (muted()) return;
-  is_diverged_ = is_diverged_ || node == id_;
+  if (node == id_ || node == kNoNode) {
+    is_diverged_ = true;
+    has_stopped_as_diverged_ =
+        group_->options().stops_if_diverged && !absl::StrContains(why.message(), "could not be recorded");
+  }
   checks_.divergence.OnDiverged(state(), node);
+}
+
+bool StackNode::IsRefusedAsDiverged(const absl::Status& start) {
+  const bool is_refused = absl::StrContains(start.message(), "the file 'diverged'");
+  if (!start.ok() && !is_refused) return false;
+  // A disk that was damaged or rolled back may have lost the record.
+  if (std::exchange(has_stopped_as_diverged_, false) && !is_refused && intact_) {
+    world_.Fail("DivergedStaysStoppedProp", id_, "has started again after a comparison had stopped it");
+  }
+  if (is_refused) Exercise(world_, "diverged node refused");
+  return is_refused;
 }
 
 bool StackNode::IsExpectedStop(const absl::Status& why) {

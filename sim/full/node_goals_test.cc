@@ -86,7 +86,7 @@ TEST(SuspendTest, LeasesAreSafeIfTheLeadersClockCountsTheSuspend) {
 
 // This test shows a documented limitation of all leases: they are unsafe if the leader's clock stops.
 TEST(SuspendTest, ALeaseOutlivesItsTermIfTheLeadersClockStops) {
-  EXPECT_NE(ViolationsOfSuspends(140'000, true).find("OneActsAsLeaderProp"), std::string::npos);
+  EXPECT_NE(ViolationsOfSuspends(140'000, true).find("NoElectionWithinLeaseProp"), std::string::npos);
 }
 
 class ChecksTest : public testing::Test {

@@ -43,6 +43,7 @@ void DrawSettings(const World& world, runtime::DriverOptions& options) {
   draws.Declare("inputs_per_turn_max", &Of::inputs_per_turn_max);
   draws.Declare("apply_timeout_micros", &Of::apply_timeout_micros);
   draws.Declare("backlog_entries_max", &Of::backlog_entries_max);
+  draws.Declare("reports_leading", &Of::reports_leading);
   draws.Draw("election_spread_percent", &Of::election_spread_percent, {50});
   draws.Draw("snapshot_log_bytes", &Of::snapshot_log_bytes, {4000});
   draws.Draw("apply_bytes_max", &Of::apply_bytes_max, {1, 200});
