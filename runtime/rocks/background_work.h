@@ -3,6 +3,7 @@
 #ifndef LOCKSTEP_RUNTIME_ROCKS_BACKGROUND_WORK_H_
 #define LOCKSTEP_RUNTIME_ROCKS_BACKGROUND_WORK_H_
 
+#include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/status.h>
 
@@ -14,8 +15,10 @@
 #include <mutex>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "runtime/rocks/deferring_file_system.h"
+#include "runtime/rocks/state_files.h"
 #include "runtime/rocks/storage_environment.h"
 #include "runtime/rocks/table_scrub.h"
 
@@ -57,11 +60,16 @@ class BackgroundCall final {
 
 // BackgroundWork receives the events of one RocksDB database, and owns the BackgroundCalls that run on that database.
 struct BackgroundWork final : rocksdb::EventListener {
-  explicit BackgroundWork(std::shared_ptr<DeferringFileSystem> files) : disk(std::move(files)) {}
+  BackgroundWork(std::shared_ptr<DeferringFileSystem> files, const std::vector<rocksdb::ColumnFamilyHandle*>& all)
+      : disk(std::move(files)), families(all) {}
 
   void OnMemTableSealed(const rocksdb::MemTableInfo&) override {
     sealed_bytes = written_bytes.load();
     ++sealed_memtables;
+  }
+  void OnFlushBegin(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override {
+    // A write fails only after a background error, and this flush then fails too.
+    if (is_compacting) TouchFamilies(*db).PermitUncheckedError();
   }
   void OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& table) override {
     if (table.reason == rocksdb::TableFileCreationReason::kFlush) disk->ExpectFlush(table.file_path);
@@ -81,11 +89,45 @@ struct BackgroundWork final : rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     if (reason == rocksdb::BackgroundErrorReason::kCompaction && IsDiskFull(*error)) {
       *error = rocksdb::Status::OK();
-    } else {
-      has_failed = true;
+      return;
+    }
+    has_failed = true;
+    // DeferringFileSystem hides a full disk, unless only a sync reports it. Free space does not mend that failure.
+    if (IsDiskFull(*error)) {
+      *error = {rocksdb::Status::IOError(error->ToString(), "a sync has failed; free some space and start again"),
+                rocksdb::Status::Severity::kFatalError};
     }
   }
-  void OnErrorRecoveryCompleted(rocksdb::Status) override { has_failed = false; }
+  // A recovery would choose the families to flush as early as CompactRange does.
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* recovers) override {
+    *recovers = false;
+  }
+
+  // Compacts all of `family`, which is one of `families`. Only one call may run at a time.
+  //
+  // CompactRange begins with a flush. Before RocksDB 8.1, it chooses the families that have unflushed rows, and only
+  // then stops the writers, so it could flush a part of a batch that is written in between. Every family therefore has
+  // an unflushed row throughout the call: it gets one now, and another whenever a flush is about to take that away.
+  rocksdb::Status Compact(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+    rocksdb::CompactRangeOptions options;
+    options.allow_write_stall = true;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    is_compacting = true;
+    rocksdb::Status status = TouchFamilies(db);
+    if (status.ok()) status = db.CompactRange(options, family, nullptr, nullptr);
+    is_compacting = false;
+    return status;
+  }
+  // Deletes a row in each family that never exists, and that no scan passes.
+  rocksdb::Status TouchFamilies(rocksdb::DB& db) const {
+    rocksdb::WriteBatch batch;
+    for (rocksdb::ColumnFamilyHandle* const family : families) {
+      if (rocksdb::Status status = batch.Delete(family, StatePrefix(0)); !status.ok()) return status;
+    }
+    rocksdb::WriteOptions options;
+    options.disableWAL = true;
+    return db.Write(options, &batch);
+  }
 
   // Returns how much `written_bytes` has grown beyond `earlier`, which is a saved value of that counter. The
   // members `sealed_bytes` and `flushed_bytes` are such saved values.
@@ -95,6 +137,8 @@ struct BackgroundWork final : rocksdb::EventListener {
   }
 
   const std::shared_ptr<DeferringFileSystem> disk;
+  const std::vector<rocksdb::ColumnFamilyHandle*>& families;
+  std::atomic<bool> is_compacting = false;  // This is true during a call of Compact.
   std::atomic<bool> has_failed = false;
   std::atomic<bool> compaction_lacks_space = false;
   std::atomic<bool> is_level0_changed = true;

@@ -12,6 +12,7 @@
 
 #include "core/check.h"
 #include "runtime/machine/position_row.h"
+#include "runtime/rocks/rocksdb_options.h"
 #include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/sorted_files.h"
 
@@ -121,16 +122,8 @@ struct DiskRows::Walk {
 
   void Seek(const std::string& key) {
     bound = end;
-    rocksdb::ReadOptions options;
+    rocksdb::ReadOptions options = MakeScanOptions(snapshot != nullptr ? snapshot->snapshot() : nullptr);
     options.iterate_upper_bound = &bound;
-    options.total_order_seek = true;
-    // RocksDB need not check range tombstones. They cover only the keys of discarded versions of the tables, which are
-    // never read.
-    options.ignore_range_deletions = true;
-    if (snapshot != nullptr) {
-      options.snapshot = snapshot->snapshot();
-      options.fill_cache = false;
-    }
     files.reset();
     files.reset(state->files->db().NewIterator(options, family));
     files->Seek(key);

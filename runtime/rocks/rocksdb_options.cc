@@ -48,10 +48,22 @@ rocksdb::DBOptions MakeDatabaseOptions(StorageEnvironment& environment) {
   options.max_file_opening_threads = 1;  // A higher value starts extra threads just to open at most 16 files.
   options.table_cache_numshardbits = 3;
   options.bytes_per_sync = 1 << 20;
+  options.max_bgerror_resume_count = 0;  // See BackgroundWork::OnErrorRecoveryBegin.
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.info_log = std::make_shared<SilentLogger>();
   options.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory();  // StateCopy uses the checksums.
+  return options;
+}
+
+// If RocksDB 7.8 checks range tombstones, a scan that cannot read a table's first block skips that table and reports no
+// error. The tombstones cover only discarded states and collected changes, which no scan needs hidden.
+rocksdb::ReadOptions MakeScanOptions(const rocksdb::Snapshot* snapshot) {
+  rocksdb::ReadOptions options;
+  options.ignore_range_deletions = true;
+  options.total_order_seek = true;
+  options.snapshot = snapshot;
+  options.fill_cache = snapshot == nullptr;
   return options;
 }
 

@@ -16,6 +16,10 @@ namespace lockstep::runtime {
 // Returns the options that every use of RocksDB shares. A database writes no info log.
 rocksdb::DBOptions MakeDatabaseOptions(StorageEnvironment& environment);
 
+// Returns the options from which every iterator over a database must start, because it could otherwise lose a read
+// error. With a `snapshot`, it does not fill the block cache.
+rocksdb::ReadOptions MakeScanOptions(const rocksdb::Snapshot* snapshot);
+
 // Returns the default column family, followed by `families`.
 std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFilesOptions& state,
                                                                 const std::vector<StateFamily>& families,

@@ -125,7 +125,7 @@ StateFiles::StateFiles(const StateFilesOptions& options, const std::vector<State
       disk_env_(options.environment->MakeEnv(
           MakeOptionsFileSystem(MakeVerifyingFileSystem(disk_, *options.environment),
                                 kOptionsFileIsOptional<> ? OptionsFile::kRefused : OptionsFile::kInMemory))),
-      background_(std::make_shared<BackgroundWork>(disk_)) {}
+      background_(std::make_shared<BackgroundWork>(disk_, families_)) {}
 
 rocksdb::Env& StateFiles::env() const { return options_.environment->env(); }
 
@@ -240,17 +240,13 @@ uint64_t StateFiles::SumOf(const std::string& property) const {
 std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
                                                        const rocksdb::Snapshot* snapshot, bool may_wait,
                                                        uint64_t skipped_max, bool pins_blocks) const {
-  rocksdb::ReadOptions options;
+  rocksdb::ReadOptions options = MakeScanOptions(snapshot);
   if (!may_wait) options.read_tier = rocksdb::kBlockCacheTier;
-  options.snapshot = snapshot;
   options.max_skippable_internal_keys = skipped_max;
   // RocksDB releases pinned tables in the order of their addresses, which then decides what the caches evict.
   options.pin_data = pins_blocks && !options_.environment->must_be_reproducible();
   options.total_order_seek = !is_point;
   options.prefix_same_as_start = is_point;
-  options.fill_cache = snapshot == nullptr;
-  // RocksDB need not check range tombstones. They cover only data that RemoveStates has discarded, which is never read.
-  options.ignore_range_deletions = true;
   return std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options, family));
 }
 

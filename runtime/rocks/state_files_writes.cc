@@ -95,12 +95,9 @@ void StateFiles::RetryWrites() { disk_->Retry().PermitUncheckedError(); }
 StateFiles::Poll StateFiles::Defragment() {
   Accept();
   const auto compact = [this] {
-    rocksdb::CompactRangeOptions options;
-    options.allow_write_stall = true;
-    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
     rocksdb::Status status;
     for (rocksdb::ColumnFamilyHandle* const family : families_) {
-      if (status.ok()) status = db_->CompactRange(options, family, nullptr, nullptr);
+      if (status.ok()) status = background_->Compact(*db_, family);
     }
     return status;
   };

@@ -145,7 +145,9 @@ void SimulatedThreads::AwaitSignal() {
 }
 
 void SimulatedThreads::Sleep(int64_t micros) {
-  if (running_ != nullptr) return Suspend(micros, Wakes::kNothing);
+  // RocksDB delays a write in steps of about a millisecond.
+  constexpr int64_t kDelayedWriteMicrosMax = 2000;
+  if (running_ != nullptr && micros > kDelayedWriteMicrosMax) return Suspend(micros, Wakes::kNothing);
   now_ += micros;
 }
 

@@ -44,8 +44,8 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   void NotifyAll();
   // Waits for a condition variable of RocksDB's. It may return spuriously.
   void AwaitSignal();
-  // Suspends a job for the given time. Outside a job, it only advances the engine's clock and runs no job, because
-  // the caller may hold RocksDB's write lock.
+  // Suspends a job for the given time. Outside a job, or for the short time of a delayed write, it only advances the
+  // engine's clock and runs no job, because the caller may hold RocksDB's write lock.
   void Sleep(int64_t micros);
   // In a job, lets other work run for the duration of one disk operation. Outside a job, it does nothing. The caller
   // must hold no lock.
