@@ -153,6 +153,7 @@ void SetAddresses(const ServerOptions& options, Settings& settings) {
 
 absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   if (absl::Status status = CheckOptions(options); !status.ok()) return status;
+  if (absl::Status status = runtime::ReadCgroupLimit(); !status.ok()) return status;
   Settings settings;
   settings.name = options.name;
   settings.data_dir = options.data_dir;

@@ -169,6 +169,7 @@ int Main(const std::vector<std::string>& arguments) {
                                           "\netcd Version: ", flags->Text("advertised-version"), "\n");
     return std::fputs(text.c_str(), stdout) < 0 ? 1 : 0;
   }
+  if (const absl::Status read = ReadCgroupLimit(); !read.ok()) return refuse(read);
   auto settings = MakeSettings(*flags);
   if (!settings.ok()) return refuse(settings.status());
   const auto level = ParseLogLevel(settings->log_level);

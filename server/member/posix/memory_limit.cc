@@ -1,27 +1,76 @@
 #include "server/member/posix/memory_limit.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
+#include <array>
+#include <atomic>
+#include <cerrno>
+#include <sstream>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "runtime/posix/file_calls.h"
 #include "server/member/service_options.h"
 
 namespace lockstep::runtime {
 namespace {
 
-// Returns the smallest number in the files `name` of the cgroup at `path` and of its ancestors. A file that is missing
-// or holds "max" sets no limit.
-uint64_t CgroupLimit(const std::string& mount, std::string path, const char* name) {
-  uint64_t limit = UINT64_MAX;
-  while (true) {
-    if (uint64_t bytes = 0; std::ifstream(mount + path + "/" + name) >> bytes) limit = std::min(limit, bytes);
-    const size_t slash = path.rfind('/');
-    if (slash == std::string::npos) return limit;
-    path.resize(slash);
+// Returns NotFound only if there is no such file.
+absl::StatusOr<std::string> ReadKernelFile(const std::string& path) {
+  const auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
+  if (!file.ok()) return file.status();
+  std::string text;
+  std::array<char, 4096> piece{};
+  while (const ssize_t count = read((*file)->fd(), piece.data(), piece.size())) {
+    if (count < 0 && errno != EINTR) return ErrnoStatus(errno, path, "read");
+    if (count > 0) text.append(piece.data(), static_cast<size_t>(count));
   }
+  return text;
 }
+
+// Lowers `limit` to the numbers in the files `name` of the cgroup at `path` and of its ancestors. A file that is
+// missing or holds "max" sets no limit.
+absl::Status LowerToCgroup(const std::string& mount, std::string path, const char* name, uint64_t& limit) {
+  for (size_t end = path.size(); end != std::string::npos; end = path.rfind('/')) {
+    path.resize(end);
+    const std::string file = mount + path + "/" + name;
+    const auto text = ReadKernelFile(file);
+    if (absl::IsNotFound(text.status())) continue;
+    if (!text.ok()) return text.status();
+    uint64_t bytes = UINT64_MAX;
+    if (!text->starts_with("max") && !absl::SimpleAtoi(*text, &bytes)) {
+      return absl::FailedPreconditionError(file + ": holds no number");
+    }
+    limit = std::min(limit, bytes);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LowerToCgroups(const std::string& root, uint64_t& limit) {
+  const auto cgroups = ReadKernelFile(root + "/proc/self/cgroup");
+  if (!cgroups.ok()) return absl::IsNotFound(cgroups.status()) ? absl::OkStatus() : cgroups.status();
+  absl::Status status;
+  // A line is "0::PATH" for cgroup v2, and "N:memory:PATH" for the memory controller of v1.
+  std::istringstream lines(*cgroups);
+  for (std::string line; std::getline(lines, line);) {
+    const std::string path = line.substr(std::min(line.find('/'), line.size()));
+    if (line.starts_with("0::")) {
+      // Beyond memory.high the kernel throttles the process, which stalls a member.
+      for (const char* name : {"memory.max", "memory.high"}) {
+        status.Update(LowerToCgroup(root + "/sys/fs/cgroup", path, name, limit));
+      }
+    } else if (line.contains(":memory:")) {
+      status.Update(LowerToCgroup(root + "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes", limit));
+    }
+  }
+  return status;
+}
+
+// Holds the cgroups' limit at the last reading that succeeded.
+std::atomic<uint64_t> cgroup_limit_bytes = 0;
 
 constexpr uint64_t kNoCap = MemoryLimits::kNone * 2;
 
@@ -35,25 +84,23 @@ uint64_t PoolBytes() {
 
 }  // namespace
 
+absl::Status ReadCgroupLimit(const std::string& root) {
+  uint64_t limit = UINT64_MAX;
+  if (const absl::Status status = LowerToCgroups(root, limit); !status.ok()) {
+    return {status.code(), absl::StrCat("the memory limit is unknown: ", std::string(status.message()),
+                                        ". Let the process read that file, and start it again")};
+  }
+  cgroup_limit_bytes = limit;
+  return absl::OkStatus();
+}
+
 uint64_t MemoryLimit(const std::string& root) {
   uint64_t limit = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
     if (rlimit set{}; getrlimit(resource, &set) == 0) limit = std::min<uint64_t>(limit, set.rlim_cur);
   }
-  // A line is "0::PATH" for cgroup v2, and "N:memory:PATH" for the memory controller of v1.
-  std::ifstream cgroups(root + "/proc/self/cgroup");
-  for (std::string line; std::getline(cgroups, line);) {
-    const std::string path = line.substr(std::min(line.find('/'), line.size()));
-    if (line.starts_with("0::")) {
-      // Beyond memory.high the kernel throttles the process, which stalls a member.
-      for (const char* name : {"memory.max", "memory.high"}) {
-        limit = std::min(limit, CgroupLimit(root + "/sys/fs/cgroup", path, name));
-      }
-    } else if (line.contains(":memory:")) {
-      limit = std::min(limit, CgroupLimit(root + "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes"));
-    }
-  }
-  return limit;
+  ReadCgroupLimit(root).IgnoreError();
+  return std::min(limit, cgroup_limit_bytes.load());
 }
 
 void ScaleLimitsToMemory(Settings& settings) {

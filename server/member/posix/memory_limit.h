@@ -5,12 +5,17 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/status/status.h"
 #include "server/member/settings.h"
 
 namespace lockstep::runtime {
 
-// Returns the smallest of the machine's memory, RLIMIT_DATA, RLIMIT_AS and the limits of the process's cgroup and its
-// ancestors, in bytes. `root` is the directory that holds proc/ and sys/.
+// Reads and remembers the limits of the process's cgroup and its ancestors. A member must not start if this fails,
+// because the functions below would have no limit to go by. `root` is the directory that holds proc/ and sys/.
+absl::Status ReadCgroupLimit(const std::string& root = "");
+
+// Returns the smallest of the machine's memory, RLIMIT_DATA, RLIMIT_AS and the cgroups' limits, in bytes. While those
+// cannot be read, as when no file descriptor is left, the last reading holds.
 uint64_t MemoryLimit(const std::string& root = "");
 
 // A member sends no response of more than this many bytes, because protobuf cannot parse a message of 2 GiB.
