@@ -48,7 +48,7 @@ ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMac
       turns(scheduler, machine, options.prefetch),
       responses(clock, scheduler, turns, options),
       submitter(clock, scheduler, log_clock, responses, options),
-      duties(scheduler, machine, log_clock),
+      duties(scheduler, machine, log_clock, renewals),
       reads(clock, scheduler, options.request_timeout_micros, EtcdStatusOf),
       prefetcher(machine, options),
       collection(clock, scheduler, machine, options.prefetch, [this] { quota.OnCollected(); }),
@@ -64,7 +64,8 @@ void ServiceContext::Attach(Consensus& node, SideChannel& the_channel, uint64_t 
   lease_ids.Seed(start);
   duties.Attach(node);
   reads.Attach(node);
-  submitter.Attach(node, the_channel, start);
+  renewals.Attach(node);
+  submitter.Attach(renewals, the_channel, start);
   OnRoleChanged();
 }
 

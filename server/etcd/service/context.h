@@ -19,6 +19,7 @@
 #include "server/etcd/service/access.h"
 #include "server/etcd/service/errors.h"
 #include "server/etcd/service/garbage_collector.h"
+#include "server/etcd/service/held_renewals.h"
 #include "server/etcd/service/leader_duties.h"
 #include "server/etcd/service/lease_ids.h"
 #include "server/etcd/service/member_id.h"
@@ -82,6 +83,7 @@ struct ServiceContext {
   LogClock log_clock;
   SliceScheduler turns;
   ResponseBudget responses;
+  HeldRenewals renewals{machine, options};
   Submitter submitter;
   LeaderDuties duties;
   FreshReads reads;

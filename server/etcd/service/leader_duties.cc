@@ -67,7 +67,7 @@ void LeaderDuties::Tick() {
   tick_.Set(kTickMicros, [this] { Tick(); });
   if (IsCommitting()) log_clock_.Observe(consensus_->state());
   const int64_t millis = log_clock_.Millis(consensus_->state());
-  if (expiring_ || millis == 0) return;
+  if (millis == 0 || !renewals_.Repeat(millis) || expiring_) return;
   const kvsm::Machine& keys = *machine_.state();
   const bool is_unrecorded = millis - keys.log_millis() >= kUnrecordedMillisMax && HasLeaseOrSession(keys);
   if (!is_unrecorded && !keys.HasExpired(millis)) return;

@@ -17,6 +17,7 @@
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/log_clock.h"
 #include "runtime/lifetime.h"
+#include "server/etcd/service/held_renewals.h"
 #include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
@@ -26,8 +27,8 @@ class LeaderDuties {
   // A leader looks for expired leases this often.
   static constexpr int64_t kTickMicros = 250'000;
 
-  LeaderDuties(Scheduler& scheduler, const KvMachine& machine, LogClock& log_clock)
-      : scheduler_(scheduler), machine_(machine), log_clock_(log_clock), tick_(scheduler) {}
+  LeaderDuties(Scheduler& scheduler, const KvMachine& machine, LogClock& log_clock, HeldRenewals& renewals)
+      : scheduler_(scheduler), machine_(machine), log_clock_(log_clock), renewals_(renewals), tick_(scheduler) {}
   void Attach(Consensus& consensus) { consensus_ = &consensus; }
 
   // Returns true if this node is the leader and has applied all entries of earlier terms.
@@ -51,6 +52,7 @@ class LeaderDuties {
   Scheduler& scheduler_;
   const KvMachine& machine_;
   LogClock& log_clock_;
+  HeldRenewals& renewals_;
   Consensus* consensus_ = nullptr;
   std::function<void()> begun_;
   Term term_ = 0;            // Holds the term in which this node leads, or 0 if it does not lead.

@@ -12,8 +12,6 @@ using kvsm::CommandKind;
 
 namespace {
 
-// Of one command: more come with the next.
-constexpr size_t kKeptMax = 1000;
 // One stream may have this many unanswered keep-alives.
 constexpr size_t kUnansweredMax = 65'536;
 // Clients count a TTL from the answer's arrival, and the log counts it from the proposal. A lease is therefore renewed
@@ -181,21 +179,23 @@ void LeaseService::KeepAlive(int64_t lease, const std::shared_ptr<Keeper>& keepe
 
 void LeaseService::Enqueue(Renewal renewal) {
   if (renewal.is_awaited() && renewal.keeper->call->ended()) return;
+  context_.renewals.OnReceived(renewal.lease);
   keep_.push_back(std::move(renewal));
   if (!flush_.is_set()) flush_.Set(0, [this] { Flush(); });
 }
 
 void LeaseService::Flush() {
   Kept kept = std::exchange(keep_, {});
-  if (const size_t kept_max = context_.options.Threshold(kKeptMax); kept.size() > kept_max) {
+  if (const size_t kept_max = context_.options.Threshold(kRenewalsPerCommandMax); kept.size() > kept_max) {
     const auto rest = kept.begin() + static_cast<ptrdiff_t>(kept_max);
     keep_.assign(std::make_move_iterator(rest), std::make_move_iterator(kept.end()));
     kept.resize(kept_max);
     flush_.Set(0, [this] { Flush(); });
   }
+  const size_t unawaited = std::ranges::stable_partition(kept, &Renewal::keeps_client_waiting).size();
   const auto asked = std::make_shared<const Kept>(std::move(kept));
-  kvsm::proto::KeepAlive command;
-  for (const Renewal& renewal : *asked) command.add_lease_ids(renewal.lease);
+  std::vector<int64_t> leases;
+  for (const Renewal& renewal : *asked) leases.push_back(renewal.lease);
   const int64_t begin = context_.clock.ReadMonotonic().micros;
   const auto told = [this, asked, begin](const RpcStatus& status, const kvsm::Reply& reply) {
     kvsm::proto::KeepAliveReply ttls;
@@ -216,7 +216,7 @@ void LeaseService::Flush() {
       }
     }
   };
-  context_.submitter.Submit({}, CommandKind::kKeepAlive, command.SerializeAsString(), told);
+  context_.submitter.Submit({}, CommandKind::kKeepAlive, EncodeRenewals(leases, unawaited), told);
 }
 
 // The answer leaves out the whole seconds that have passed, in case the next renewal fails.
@@ -225,8 +225,8 @@ void LeaseService::Answer(const Renewal& renewal, int64_t revision, int64_t ttl_
   const int64_t left_seconds = ttl_seconds - age_micros / 1'000'000;
   if (left_seconds < ttl_seconds && renewal.is_answered == nullptr) {
     // After a hiccup, a second attempt soon gives the whole TTL. On slow disks, the client must not wait for it.
-    const Renewal second{renewal.lease, renewal.keeper, std::make_shared<bool>(false)};
-    if (left_seconds > 0)
+    const Renewal second{renewal.lease, renewal.keeper, std::make_shared<bool>(false), left_seconds > 0};
+    if (second.has_fallback)
       context_.scheduler.RunAfter(kLateAnswerMicros, lifetime_.Guard([=] { Reply(second, revision, left_seconds); }));
     return Enqueue(second);
   }

@@ -34,8 +34,10 @@ class LeaseService {
     std::shared_ptr<Keeper> keeper;  // This is null if the renewal only makes up for a late answer.
     // This is null except in a second attempt, which may be answered with the result of the first.
     std::shared_ptr<bool> is_answered;
+    bool has_fallback = false;  // If this attempt is slow, the client gets the result of the first.
 
     bool is_awaited() const { return keeper != nullptr && (is_answered == nullptr || !*is_answered); }
+    bool keeps_client_waiting() const { return keeper != nullptr && !has_fallback; }
   };
 
   void Grant(std::string_view bytes, Call call);

@@ -1,5 +1,9 @@
-// Tests leases during an election and under the limit on responses.
+// Tests leases during an election, while renewals wait, and under the limit on responses.
 #include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <string>
 
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/lease.pb.h"
@@ -52,6 +56,108 @@ TEST(ExpiryTest, AnElectionExtendsALeaseByAtMostItsLengthAndASecond) {
   cluster.clock().Advance(5 * kSecondMicros);
   EXPECT_EQ(cluster.keys(leader).log_millis(), log_millis) << "a cluster without leases writes nothing";
 }
+
+// The parameter is true if the client calls the leader.
+class HeldRenewalTest : public testing::TestWithParam<bool> {
+ protected:
+  static constexpr int64_t kSecond = 1'000'000;
+
+  void Begin() {
+    cluster.options.election_timeout_micros = cluster.cluster().options.election_timeout_micros = kSecond;
+    cluster.StartAll();
+    leader = cluster.cluster().AwaitLeader();
+    member = GetParam() ? leader : cluster.Other(leader);
+  }
+  void SetSyncMicros(int64_t micros) {
+    for (uint32_t node = 1; node <= 3; ++node) cluster.cluster().disk(node).delay = micros;
+  }
+  void Grant(int64_t ttl_seconds) {
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_ttl(ttl_seconds);
+    etcdserverpb::LeaseGrantResponse granted;
+    ASSERT_EQ(cluster.Call(member, "/etcdserverpb.Lease/LeaseGrant", grant, &granted, 60 * kSecond), RpcStatus());
+    lease = granted.id();
+  }
+  std::shared_ptr<MemoryRpc> Renew() {
+    const auto stream = cluster.Begin(member, "/etcdserverpb.Lease/LeaseKeepAlive");
+    etcdserverpb::LeaseKeepAliveRequest renewal;
+    renewal.set_id(lease);
+    stream->Write(renewal.SerializeAsString());
+    return stream;
+  }
+  void AwaitAnswer(MemoryRpc& stream) {
+    bool is_answered = false;
+    cluster.clock().RunUntil(
+        [&] { return is_answered = is_answered || stream.Take().has_value() || stream.status().has_value(); },
+        60 * kSecond);
+    ASSERT_TRUE(is_answered);
+  }
+  bool LeaseExists() { return cluster.keys(member).FindLease(lease) != nullptr; }
+  void ExpectExpiryWithin(int64_t micros) {
+    EXPECT_TRUE(LeaseExists());
+    cluster.clock().Advance(micros);
+    EXPECT_FALSE(LeaseExists()) << "nobody renews it";
+  }
+
+  ServiceCluster cluster{3};
+  uint32_t leader = 0;
+  uint32_t member = 0;
+  int64_t lease = 0;
+};
+
+TEST_P(HeldRenewalTest, KeepsALeaseOnDisksThatAreSlowerThanItsTtl) {
+  Begin();
+  SetSyncMicros(3 * kSecond);
+  // The members get used to these disks, and then count time although entries wait.
+  for (int i = 0; i < 4; ++i) ASSERT_NO_FATAL_FAILURE(Grant(2));
+  for (int i = 0; i < 5; ++i) {
+    cluster.clock().Advance(2 * kSecond / 3);
+    ASSERT_NO_FATAL_FAILURE(AwaitAnswer(*Renew()));
+    ASSERT_TRUE(LeaseExists()) << i;
+  }
+  ExpectExpiryWithin(20 * kSecond);
+}
+
+// A leader whose disk is full tries to hand over, and refuses all commands meanwhile.
+TEST_P(HeldRenewalTest, KeepsALeaseThroughATransferThatFails) {
+  Begin();
+  const uint32_t silent = 6 - leader - cluster.Other(leader);
+  cluster.cluster().cut_off = {silent};
+  // The transfer ends at various moments between two of the leader's ticks.
+  for (int64_t offset = 0; offset < kSecond / 4; offset += kSecond / 100) {
+    ASSERT_NO_FATAL_FAILURE(Grant(1));
+    cluster.clock().Advance(kSecond / 4 + offset);
+    ASSERT_TRUE(cluster.cluster().driver(leader).TransferLeadership(NodeId{silent}, [](const Answer&) {}).ok());
+    cluster.clock().Advance(kSecond / 100);
+    ASSERT_NO_FATAL_FAILURE(AwaitAnswer(*Renew()));
+    ASSERT_TRUE(LeaseExists()) << offset;
+  }
+  ExpectExpiryWithin(2 * kSecond);
+}
+
+TEST_P(HeldRenewalTest, KeepsALeaseWhileTheLeaderHasRoomOnlyForSmallerCommands) {
+  constexpr uint64_t kBytesMax = 4096;
+  cluster.cluster().options.requests.bytes_max = kBytesMax;
+  Begin();
+  ASSERT_NO_FATAL_FAILURE(Grant(1));
+  // Reads that wait all the time leave room for an expiry, but not for a renewal.
+  bool is_crowded = true;
+  const std::function<void()> crowd = [&] {
+    if (!is_crowded) return;
+    const auto again = [&crowd](const Answer&) { crowd(); };
+    ASSERT_TRUE(cluster.cluster().driver(leader).Read(std::string(kBytesMax - 8, 'x'), {}, again).ok());
+  };
+  cluster.clock().Advance(kSecond / 4);
+  crowd();
+  const auto stream = Renew();
+  cluster.clock().Advance(3 * kSecond);
+  EXPECT_FALSE(stream->Take().has_value());
+  is_crowded = false;
+  ASSERT_NO_FATAL_FAILURE(AwaitAnswer(*stream));
+  ExpectExpiryWithin(2 * kSecond);
+}
+
+INSTANTIATE_TEST_SUITE_P(AtLeader, HeldRenewalTest, testing::Bool());
 
 TEST(TimeToLiveTest, TheListOfKeysObeysTheResponseLimit) {
   ServiceCluster cluster(1);
