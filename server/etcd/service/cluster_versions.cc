@@ -8,6 +8,7 @@
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/cluster_version.h"
 #include "runtime/payload.h"
+#include "server/etcd/service/errors.h"
 #include "server/etcd/service/member_id.h"
 
 namespace lockstep::runtime {
@@ -218,7 +219,14 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
                 "");
   } else {
     const uint32_t lowest = keys.auth().was_used() ? kvsm::kClusterVersionAuth : kvsm::kClusterVersionFirst;
-    if (!absl::SimpleAtoi(request.version(), &target) || target < lowest || target >= keys.cluster_version()) {
+    if (!absl::SimpleAtoi(request.version(), &target)) {
+      return done(Explained(Error::kInvalidDowngradeTargetVersion,
+                            absl::StrCat("lockstep takes its own cluster versions, not etcd's: give a whole number of "
+                                         "at least ",
+                                         lowest, " that is below the current ", keys.cluster_version())),
+                  "");
+    }
+    if (target < lowest || target >= keys.cluster_version()) {
       return refuse(keys.is_downgraded() ? Error::kDowngradeInProcess : Error::kInvalidDowngradeTargetVersion);
     }
   }

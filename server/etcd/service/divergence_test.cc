@@ -109,7 +109,10 @@ TEST_F(DivergenceTest, ADowngradeHoldsUntilItIsCancelled) {
   StartAll();
   EXPECT_EQ(Downgrade(DowngradeRequest::CANCEL), "etcdserver: no inflight downgrade job");
   EXPECT_EQ(AddRole(1), "");
-  for (const char* const version : {"1", "5", "3.4", ""}) {
+  for (const char* const version : {"3.6", ""}) {
+    EXPECT_THAT(Downgrade(DowngradeRequest::VALIDATE, version), HasSubstr("at least 2 that is below the current 5"));
+  }
+  for (const char* const version : {"1", "5"}) {
     EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, version), "etcdserver: invalid downgrade target version") << version;
   }
   EXPECT_EQ(Downgrade(DowngradeRequest::VALIDATE, "2"), "");

@@ -57,7 +57,8 @@ void ComposeStatus(const ServiceContext& context, Draft& draft) {
   response.set_dbsizeinuse(context.machine.used_bytes());
   response.set_dbsizequota(context.quota.limit());
   response.set_storageversion(MinorVersionOf(context.options.version));
-  response.mutable_downgradeinfo();
+  response.mutable_downgradeinfo()->set_enabled(keys.is_downgraded());
+  if (keys.is_downgraded()) response.mutable_downgradeinfo()->set_targetversion(absl::StrCat(keys.cluster_version()));
   response.set_leader(MemberOf(state.leader));
   response.set_raftindex(state.commit_index);
   response.set_raftterm(state.current_term);
