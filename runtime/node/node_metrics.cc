@@ -5,8 +5,10 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/prometheus_text.h"
+#include "runtime/web_access.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -20,7 +22,24 @@ std::string HttpResponse(const char* status, const std::string& body) {
                       "Content-Length: ", body.size(), "\r\nConnection: close\r\n\r\n", body);
 }
 
-std::string Respond(const MetricsPort::Pages& pages, std::string_view request) {
+// Returns the value of the first header `name` of a complete `request`, in lower case, or an empty string.
+std::string HeaderOf(std::string_view request, const char* name) {
+  const std::string head = absl::AsciiStrToLower(std::string(request.substr(0, request.find("\r\n\r\n"))));
+  const std::string prefix = absl::StrCat("\r\n", name, ":");
+  const size_t at = head.find(prefix);
+  if (at == std::string::npos) return "";
+  const std::string rest = head.substr(at + prefix.size());
+  return std::string(absl::StripAsciiWhitespace(rest.substr(0, rest.find('\r'))));
+}
+
+std::string Respond(const MetricsPort::Pages& pages, const WebAccess& access, PortKind port, std::string_view request) {
+  if (!access.AllowsHost(HeaderOf(request, "host"), port)) {
+    return HttpResponse("421 Misdirected Request",
+                        "call this port as localhost, or by the host in `metrics_address`\n");
+  }
+  if (!access.AllowsOrigin(HeaderOf(request, "origin"))) {
+    return HttpResponse("403 Forbidden", "this port refuses requests from web pages: send no Origin header\n");
+  }
   constexpr std::string_view kGet = "GET ";
   if (!request.starts_with(kGet)) return HttpResponse("405 Method Not Allowed", "only GET is supported\n");
   request.remove_prefix(kGet.size());
@@ -115,7 +134,9 @@ class MetricsPort::Exchange final : public ConnectionHandler {
     if (!is_complete && size_ < request_.size()) return;
     has_responded_ = true;
     size_ = 0;
-    connection_->Write({SharedBytes(is_complete ? Respond(port_.pages_, request)
+    const WebAccess access{.own_addresses = {port_.given_address_}};
+    const PortKind kind = PortKindOf(port_.address(), /*is_encrypted=*/false);
+    connection_->Write({SharedBytes(is_complete ? Respond(port_.pages_, access, kind, request)
                                                 : HttpResponse("431 Request Header Fields Too Large", ""))});
     OnProgress();
   }
@@ -151,6 +172,7 @@ absl::Status MetricsPort::Listen(const std::string& address) {
   });
   if (!listener.ok()) return listener.status();
   listener_ = *std::move(listener);
+  given_address_ = address;
   return absl::OkStatus();
 }
 

@@ -32,7 +32,7 @@ void AddClientMetrics(PrometheusText& page, uint64_t evictions);
 std::string MetricsOf(const Group& group);
 
 // Answers `GET /metrics` and `GET /health`, one request for each connection. It serves at most 64 connections at a
-// time, each for at most five seconds.
+// time, each for at most five seconds. It refuses all web pages (runtime/web_access.h).
 class MetricsPort {
  public:
   struct Pages {
@@ -57,6 +57,7 @@ class MetricsPort {
   Scheduler& scheduler_;
   Network& network_;
   const Pages pages_;
+  std::string given_address_;
   std::unique_ptr<Listener> listener_;
   std::map<uint64_t, std::unique_ptr<Exchange>> exchanges_;
   uint64_t next_exchange_ = 0;

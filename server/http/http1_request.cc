@@ -61,14 +61,9 @@ absl::Status ReadHandshake(const Http1Message& head, const HttpOptions& options,
   if (!accept.has_value() || Header(head, "sec-websocket-version") != "13") {
     return absl::InvalidArgumentError("a WebSocket needs a Sec-WebSocket-Key and Sec-WebSocket-Version: 13");
   }
-  // Browsers do not apply CORS to WebSockets, so the server has to check the origin.
-  const auto lists = [&options](const std::string& origin) { return std::ranges::contains(options.origins, origin); };
-  const bool is_trusted = request.origin.empty() || lists(request.origin);
-  if (!is_trusted && !lists("*")) {
-    return absl::PermissionDeniedError("this origin may not open a WebSocket: add it to --cors");
-  }
   // A browser cannot set the Authorization header on a WebSocket, so the token may come in a cookie. Any web page can
   // make the browser send that cookie, so it is accepted only from origins that are allowed by name, not by "*".
+  const bool is_trusted = request.origin.empty() || std::ranges::contains(options.access.origins, request.origin);
   for (const std::string& cookie : HeaderList(head, "cookie", ';')) {
     absl::string_view value = cookie;
     if (is_trusted && request.token.empty() && absl::ConsumePrefix(&value, "token="))
@@ -104,7 +99,7 @@ absl::StatusOr<Http1Request> InterpretRequest(const Http1Message& head, const Ht
   request.has_leader = Header(head, "grpc-metadata-hasleader") == "true" || Header(head, "hasleader") == "true";
   if (const auto timeout = Header(head, "grpc-timeout"); !timeout.empty()) {
     request.timeout_micros = ParseGrpcTimeout(timeout);
-    if (!request.timeout_micros.has_value()) return absl::InvalidArgumentError(kMalformedTimeout);
+    request.has_malformed_timeout = !request.timeout_micros.has_value();
   }
   out.expects_continue = head.is_http_1_1 && absl::EqualsIgnoreCase(Header(head, "expect"), "100-continue");
   if (absl::Status status = ReadTarget(head.target, request); !status.ok()) return status;

@@ -11,13 +11,12 @@
 namespace lockstep::runtime {
 
 struct Http1Request {
-  HttpRequest request;  // InterpretRequest fills in everything except the body and the `encrypted` flag.
+  HttpRequest request;  // InterpretRequest fills in everything except the body.
   bool expects_continue = false;
   std::string upgrade_response;  // Holds the complete 101 response if request.is_websocket is true.
 };
 
-// Errors: InvalidArgument for a malformed target, Host header or handshake, Unimplemented for an unsupported method,
-// PermissionDenied for a WebSocket from a web page whose origin `options` do not allow.
+// Errors: InvalidArgument for a malformed target, Host header or handshake, Unimplemented for an unsupported method.
 absl::StatusOr<Http1Request> InterpretRequest(const Http1Message& head, const HttpOptions& options);
 
 }  // namespace lockstep::runtime

@@ -41,8 +41,6 @@ const char* Reason(int status) {
 // Returns the HTTP status with which a request is refused.
 int HttpStatusOf(const absl::Status& why) {
   switch (why.code()) {
-    case absl::StatusCode::kPermissionDenied:
-      return 403;
     case absl::StatusCode::kUnimplemented:
       return 405;
     case absl::StatusCode::kResourceExhausted:
@@ -99,11 +97,11 @@ class Http1Session::Reply final : public HttpReply {
   Http1Session* session_;
 };
 
-Http1Session::Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, bool encrypted,
+Http1Session::Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, PortKind port,
                            std::function<void()> wants_send)
     : service_(service),
       holder_(std::move(holder)),
-      encrypted_(encrypted),
+      port_(port),
       wants_send_(std::move(wants_send)),
       input_(holder_, Account::kRequests,
              [this] {
@@ -182,7 +180,6 @@ absl::Status Http1Session::ReadHead() {
   last_request_ = last_request_ || !head.is_http_1_1 || !head.keep_alive;
   with_body_ = head.method != "HEAD";
   request_ = *std::move(request);
-  request_->request.encrypted = encrypted_;
   if (request_->expects_continue && !parser_->is_complete()) {
     out_.Append("HTTP/1.1 100 Continue\r\n\r\n");
     wants_send_();
@@ -193,7 +190,7 @@ absl::Status Http1Session::ReadHead() {
 void Http1Session::Dispatch(const HttpRequest& request) {
   head_sent_ = false;
   reply_ = std::make_shared<Reply>(*this);
-  HttpAccess access = CheckAccess(service_.options, request);
+  HttpAccess access = CheckAccess(service_.options, request, port_);
   allowed_origin_ = std::move(access.allowed_origin);
   if (access.answer.has_value()) return Respond(*std::move(access.answer));
   if (service_.pages == nullptr) return Respond({.status = 404, .body = "404 page not found\n"});

@@ -26,7 +26,7 @@ namespace lockstep::runtime {
 class Http1Session {
  public:
   // `wants_send` is called when there is something to Produce.
-  Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, bool encrypted,
+  Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, PortKind port,
                std::function<void()> wants_send);
   Http1Session(const Http1Session&) = delete;
   Http1Session& operator=(const Http1Session&) = delete;
@@ -77,7 +77,7 @@ class Http1Session {
 
   HttpService& service_;
   const std::shared_ptr<MemoryHolder> holder_;
-  const bool encrypted_;
+  const PortKind port_;
   const std::function<void()> wants_send_;
   MemoryCharge input_;
   MemoryCharge unreserved_;  // Counts the other input, because whatever `input_` frees shrinks its reservation.

@@ -42,7 +42,7 @@ void Http2Call::OnHeader(std::string_view name, std::string_view value) {
     method_ = value;
   } else if (name == "content-type") {
     content_type_ = value;
-  } else if (name == ":authority") {
+  } else if (name == ":authority" || (name == "host" && metadata_.authority.empty())) {
     metadata_.authority = value;
   } else if (name == "origin") {
     origin_ = value;
@@ -189,6 +189,8 @@ void Http2Call::RefuseRequest() {
 }
 
 void Http2Call::BeginCall() {
+  // The host is not checked: gRPC clients put all sorts of things there, and browsers speak HTTP/2 only with TLS.
+  if (!service_.options.access.AllowsOrigin(origin_)) return End({RpcCode::kPermissionDenied, kForeignOrigin});
   const RpcMethod* method = service_.methods.Find(path_);
   if (method == nullptr) return End(UnknownMethod(path_));
   meter_.Begin(service_, path_, metadata_);
@@ -225,17 +227,16 @@ void Http2Call::AskForPage() {
                             .body = std::exchange(body_, {}),
                             .host = metadata_.authority,
                             .origin = origin_,
-                            .encrypted = session_->encrypted(),
                             .token = metadata_.token,
                             .has_leader = metadata_.has_leader,
-                            .timeout_micros = metadata_.timeout_micros};
+                            .timeout_micros = metadata_.timeout_micros,
+                            .has_malformed_timeout = has_malformed_timeout_};
   request_bytes_ = request.body.size();
   OnRequestArrived();
   UpdateCharge();
-  HttpAccess access = CheckAccess(service_.options, request);
+  HttpAccess access = CheckAccess(service_.options, request, session_->port());
   allowed_origin_ = std::move(access.allowed_origin);
   if (access.answer.has_value()) return Respond(*std::move(access.answer));
-  if (has_malformed_timeout_) return Respond({.status = 400, .body = std::string(kMalformedTimeout) + "\n"});
   if (service_.pages == nullptr) return Respond({.status = 404, .body = "404 page not found\n"});
   service_.pages(request, shared_from_this());
 }

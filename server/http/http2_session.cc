@@ -257,7 +257,7 @@ struct Http2Session::Callbacks {
 };
 
 Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, ConnectionTurns& turns,
-                           std::string peer_address, std::string peer_name, bool encrypted,
+                           std::string peer_address, std::string peer_name, PortKind port,
                            std::function<void()> wants_send)
     : service_(service),
       holder_(std::move(holder)),
@@ -267,7 +267,7 @@ Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> h
       calls_that_fit_(CallsThatFit(holder_->budget())),
       peer_address_(std::move(peer_address)),
       peer_name_(std::move(peer_name)),
-      encrypted_(encrypted),
+      port_(port),
       wants_send_(std::move(wants_send)),
       state_charge_(holder_, Account::kConnections),
       charge_(holder_, Account::kRequests),

@@ -35,7 +35,7 @@ class Http2Session {
  public:
   // `wants_send` is called when there may be something to Produce, once until it has been asked for.
   Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, ConnectionTurns& turns,
-               std::string peer_address, std::string peer_name, bool encrypted, std::function<void()> wants_send);
+               std::string peer_address, std::string peer_name, PortKind port, std::function<void()> wants_send);
   // Ends the calls.
   ~Http2Session();
   Http2Session(const Http2Session&) = delete;
@@ -72,7 +72,7 @@ class Http2Session {
   int32_t stream_window_bytes() const { return stream_window_bytes_; }
   const std::string& peer_address() const { return peer_address_; }
   const std::string& peer_name() const { return peer_name_; }
-  bool encrypted() const { return encrypted_; }
+  PortKind port() const { return port_; }
   void SendHeaders(Http2Call& call);
   void SendStatusOnly(Http2Call& call);
   void SendPageHeaders(Http2Call& call, const HttpResponse& response, size_t body_bytes);
@@ -122,7 +122,7 @@ class Http2Session {
   const size_t calls_that_fit_;
   const std::string peer_address_;
   const std::string peer_name_;
-  const bool encrypted_;
+  const PortKind port_;
   const std::function<void()> wants_send_;
   nghttp2_session* session_ = nullptr;
   MemoryCharge state_charge_;

@@ -3,30 +3,20 @@
 #include <algorithm>
 
 namespace lockstep::runtime {
-namespace {
 
-bool Has(const std::vector<std::string>& list, const std::string& text) { return std::ranges::contains(list, text); }
-
-// Returns `host` without its port, and without the brackets of an IPv6 address.
-std::string NameOf(const std::string& host) {
-  if (host.starts_with('[')) return host.substr(1, host.find(']') - 1);
-  return host.substr(0, host.find(':'));
-}
-
-}  // namespace
-
-HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request) {
-  const std::string name = NameOf(request.host);
+HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request, PortKind port) {
   HttpAccess access;
-  if (!request.encrypted && !options.hosts.empty() && !Has(options.hosts, name)) {
-    access.answer = {.status = 421,
-                     .body = "This server is not known as '" + name +
-                             "'. Call it by a name in --host-whitelist, add this one there, or use https://.\n"};
-    return access;
+  if (!options.access.AllowsHost(request.host, port)) {
+    access.answer = {
+        .status = 421,
+        .body = "This server is not known as '" + request.host +
+                "'. Call it by one of its own URLs, add this name to --host-whitelist, or use https://.\n"};
+  } else if (!options.access.AllowsOrigin(request.origin)) {
+    access.answer = {.status = 403, .body = std::string(kForeignOrigin) + "\n"};
+  } else {
+    if (request.method == "OPTIONS") access.answer.emplace();
+    access.allowed_origin = std::ranges::contains(options.access.origins, "*") ? "*" : request.origin;
   }
-  if (request.method == "OPTIONS" && !options.origins.empty()) access.answer.emplace();
-  if (Has(options.origins, request.origin)) access.allowed_origin = request.origin;
-  if (Has(options.origins, "*")) access.allowed_origin = "*";
   return access;
 }
 

@@ -12,12 +12,12 @@ constexpr size_t kPieceBytes = 64 << 10;
 }  // namespace
 
 HttpConnection::HttpConnection(HttpService& service, const std::shared_ptr<MemoryBudget>& memory,
-                               ConnectionTurns& turns, std::unique_ptr<Connection> connection, bool encrypted,
+                               ConnectionTurns& turns, std::unique_ptr<Connection> connection, PortKind port,
                                std::span<char> space, std::function<void()> wants_send,
                                std::function<void(const absl::Status&)> ended)
     : service_(service),
       connection_(std::move(connection)),
-      encrypted_(encrypted),
+      port_(port),
       space_(space),
       wants_send_(std::move(wants_send)),
       ended_(std::move(ended)),
@@ -27,7 +27,7 @@ HttpConnection::HttpConnection(HttpService& service, const std::shared_ptr<Memor
       charge_(holder_, Account::kResponses),
       heard_micros_(service.clock.ReadMonotonic().micros) {
   ++service_.counters.connections;
-  state_charge_.Set(MemoryBudget::kConnectionBytes + (encrypted ? MemoryBudget::kTlsBytes : 0));
+  state_charge_.Set(MemoryBudget::kConnectionBytes + (port == PortKind::kEncrypted ? MemoryBudget::kTlsBytes : 0));
   connection_->SetHandler(*this);
 }
 
@@ -65,10 +65,10 @@ void HttpConnection::Receive(std::string_view bytes) {
     const size_t known = std::min(beginning_.size(), kPreface.size());
     if (kPreface.starts_with(std::string_view(beginning_).substr(0, known))) {
       if (known < kPreface.size()) return;
-      http2_ = std::make_unique<Http2Session>(service_, holder_, turns_, "", connection_->peer_name(), encrypted_,
+      http2_ = std::make_unique<Http2Session>(service_, holder_, turns_, "", connection_->peer_name(), port_,
                                               [this] { WantSend(); });
     } else {
-      http1_ = std::make_unique<Http1Session>(service_, holder_, encrypted_, [this] { WantSend(); });
+      http1_ = std::make_unique<Http1Session>(service_, holder_, port_, [this] { WantSend(); });
     }
     const std::string beginning = std::exchange(beginning_, {});
     return Receive(beginning);

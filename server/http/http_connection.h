@@ -25,7 +25,7 @@ class HttpConnection final : public ConnectionHandler {
   // `wants_send`: Send shall be called at the end of the turn. `ended`: there is no more use for this object, which may
   // be ended once that call has returned.
   HttpConnection(HttpService& service, const std::shared_ptr<MemoryBudget>& memory, ConnectionTurns& turns,
-                 std::unique_ptr<Connection> connection, bool encrypted, std::span<char> space,
+                 std::unique_ptr<Connection> connection, PortKind port, std::span<char> space,
                  std::function<void()> wants_send, std::function<void(const absl::Status&)> ended);
   ~HttpConnection() override;
 
@@ -72,7 +72,7 @@ class HttpConnection final : public ConnectionHandler {
 
   HttpService& service_;
   const std::unique_ptr<Connection> connection_;
-  const bool encrypted_;
+  const PortKind port_;
   const std::span<char> space_;
   const std::function<void()> wants_send_;
   const std::function<void(const absl::Status&)> ended_;

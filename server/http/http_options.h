@@ -15,6 +15,7 @@
 #include "runtime/clock.h"
 #include "runtime/durations.h"
 #include "runtime/limits/memory_budget.h"
+#include "runtime/web_access.h"
 #include "server/http/http_pages.h"
 #include "server/rpc/congestion.h"
 #include "server/rpc/rpc.h"
@@ -38,9 +39,7 @@ struct HttpOptions {
   size_t connections_max = 32;
   // Receiving a call counts as taking this much longer. It gives calls a cost on a simulated clock.
   int64_t call_micros = 0;
-  // Who is given pages, and which web pages may read them: see http_access.h.
-  std::vector<std::string> hosts;
-  std::vector<std::string> origins;
+  WebAccess access;
   int64_t keepalive_interval_micros = 7'200'000'000;
   int64_t keepalive_timeout_micros = 20'000'000;
   // A connection that speaks HTTP/1.1, or has not said what it speaks, is closed after so long without a byte or a

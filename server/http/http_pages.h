@@ -15,17 +15,17 @@ namespace lockstep::runtime {
 class MemoryHolder;
 
 struct HttpRequest {
-  std::string method;  // GET, HEAD, POST or OPTIONS.
-  std::string path;    // Without the query.
-  std::string query;   // What follows the '?'.
-  std::string body;    // Of a POST.
-  std::string host;    // The server as the client named it, with its port or without.
-  std::string origin;  // Whose web page asks, if a browser says so.
-  bool encrypted = false;
+  std::string method;         // GET, HEAD, POST or OPTIONS.
+  std::string path;           // Without the query.
+  std::string query;          // What follows the '?'.
+  std::string body;           // Of a POST.
+  std::string host;           // The server as the client named it, with its port or without.
+  std::string origin;         // Whose web page asks, if a browser says so.
   std::string token;          // What the client says who it is: "Authorization", or "Token".
   bool is_websocket = false;  // The request is a valid WebSocket handshake.
   bool has_leader = false;    // The request has the header "Hasleader: true" or "Grpc-Metadata-Hasleader: true".
   std::optional<int64_t> timeout_micros{};  // This is the value of the header "Grpc-Timeout".
+  bool has_malformed_timeout = false;       // That header is present, but holds no timeout.
 };
 
 struct HttpResponse {

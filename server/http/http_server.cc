@@ -37,19 +37,21 @@ HttpServer::~HttpServer() {
 }
 
 absl::StatusOr<std::string> HttpServer::Listen(Network& network, const std::string& address, bool encrypted) {
-  auto listener = network.Listen(
-      address, [this, encrypted](std::unique_ptr<Connection> made) { Accept(std::move(made), encrypted); });
+  // Only the listener knows what a name in `address` stands for.
+  auto listener = network.Listen(address, [this, encrypted, at = listeners_.size()](std::unique_ptr<Connection> made) {
+    if (!shutdown_) Accept(std::move(made), PortKindOf(listeners_[at]->address(), encrypted));
+  });
   if (!listener.ok()) return listener.status();
   listeners_.push_back(*std::move(listener));
   return listeners_.back()->address();
 }
 
-void HttpServer::Accept(std::unique_ptr<Connection> connection, bool encrypted) {
+void HttpServer::Accept(std::unique_ptr<Connection> connection, PortKind port) {
   if (shutdown_) return;
   MakeRoomForConnection();
   const uint64_t number = next_number_++;
   connections_[number] = std::make_unique<HttpConnection>(
-      service_, memory_, turns_, std::move(connection), encrypted, space_, [this, number] { SendSoon(number); },
+      service_, memory_, turns_, std::move(connection), port, space_, [this, number] { SendSoon(number); },
       [this, number](const absl::Status& why) {
         if (!why.ok() && trouble_) trouble_(why);
         // This is a call of the connection itself: it ends when that has returned.

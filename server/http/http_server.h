@@ -35,7 +35,7 @@ class HttpServer {
   // the clear. Errors: those of the address.
   absl::StatusOr<std::string> Listen(Network& network, const std::string& address, bool encrypted = false);
   // Serves a connection that was accepted elsewhere.
-  void Accept(std::unique_ptr<Connection> connection, bool encrypted = false);
+  void Accept(std::unique_ptr<Connection> connection, PortKind port = PortKind::kNetwork);
 
   // Closes connections that nobody has used for `idle_micros`: others need them more.
   void LeaveIdle(int64_t idle_micros);

@@ -51,6 +51,7 @@ class HttpServerTest : public testing::Test {
   }
 
   void Pages(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
+    if (request.has_malformed_timeout) return reply->Respond({.status = 400});
     if (request.path == "/later") return void(page = reply);
     if (request.path == "/slow") clock.Pass(1000);
     if (request.path == "/leader") return reply->Respond({.body = request.has_leader ? "required" : "optional"});
@@ -509,7 +510,7 @@ TEST_F(HttpServerTest, PagesAreServedOverBothVersions) {
             "Connection: close\r\n\r\n");
 }
 
-TEST_F(HttpServerTest, APageWithAMalformedTimeoutIsRefusedOverBothVersions) {
+TEST_F(HttpServerTest, APageLearnsOfAMalformedTimeoutOverBothVersions) {
   TestClient client(server);
   for (const auto& [timeout, status] : {std::pair("5S", "200"), {"5s", "400"}, {"1.5S", "400"}}) {
     const int32_t page = client.Begin(
@@ -665,29 +666,25 @@ TEST_F(HttpServerTest, RequestsWaitForAClientThatDoesNotReadAndAreAllAnsweredOnc
   EXPECT_EQ(server.memory().refusals(), 0u);
 }
 
-TEST(HttpAccessTest, PagesAreGivenByKnownNamesAndToKnownPages) {
-  HttpOptions options;
-  EXPECT_FALSE(CheckAccess(options, {.method = "OPTIONS", .host = "evil"}).answer.has_value());
-  EXPECT_EQ(CheckAccess(options, {.origin = "http://a"}).allowed_origin, "");
-  options.hosts = {"localhost", "::1"};
-  options.origins = {"http://a"};
-  for (const char* host : {"localhost", "localhost:2379", "[::1]:2379"}) {
-    const HttpAccess access = CheckAccess(options, {.method = "GET", .host = host, .origin = "http://a"});
-    EXPECT_FALSE(access.answer.has_value()) << host;
-    EXPECT_EQ(access.allowed_origin, "http://a");
-  }
-  for (const char* host : {"evil", "evil:2379", "", "localhost.evil", "[", "[::2]"}) {
-    const HttpAccess access = CheckAccess(options, {.method = "GET", .host = host, .origin = "http://a"});
-    ASSERT_TRUE(access.answer.has_value()) << host;
-    EXPECT_EQ(access.answer->status, 421);
-    EXPECT_EQ(access.allowed_origin, "");
-    EXPECT_FALSE(CheckAccess(options, {.method = "GET", .host = host, .encrypted = true}).answer.has_value());
-  }
-  const HttpAccess stranger = CheckAccess(options, {.method = "OPTIONS", .host = "localhost", .origin = "http://b"});
-  EXPECT_EQ(stranger.answer->status, 200);
-  EXPECT_EQ(stranger.allowed_origin, "");
-  options.origins = {"*"};
-  EXPECT_EQ(CheckAccess(options, {.host = "localhost", .origin = "http://b"}).allowed_origin, "*");
+TEST(HttpAccessTest, OnlyAnAllowedPageGetsCorsHeaders) {
+  HttpOptions options{.access = {.origins = {"http://a"}}};
+  const auto check = [&options](const char* method, const char* host, const char* origin) {
+    const HttpAccess access =
+        CheckAccess(options, {.method = method, .host = host, .origin = origin}, PortKind::kLoopback);
+    return (access.answer.has_value() ? std::to_string(access.answer->status) : "served") + " " + access.allowed_origin;
+  };
+  EXPECT_EQ(check("GET", "localhost", ""), "served ");
+  EXPECT_EQ(check("GET", "localhost", "http://a"), "served http://a");
+  EXPECT_EQ(check("OPTIONS", "localhost", "http://a"), "200 http://a");
+  EXPECT_EQ(check("GET", "page.example", "http://a"), "421 ");
+  for (const char* method : {"GET", "POST", "OPTIONS"}) EXPECT_EQ(check(method, "localhost", "http://b"), "403 ");
+  options.access.origins = {"*"};
+  EXPECT_EQ(check("POST", "localhost", "http://b"), "served *");
+}
+
+TEST_F(HttpServerTest, ACallFromAWebPageIsRefused) {
+  EXPECT_EQ(Ask("/test.Echo/Later", "", {{"origin", "http://a"}}).headers["grpc-status"], "7");
+  EXPECT_TRUE(kept.empty());
 }
 
 TEST_F(HttpServerTest, WebPagesLearnWhatTheyMayRead) {
@@ -695,7 +692,7 @@ TEST_F(HttpServerTest, WebPagesLearnWhatTheyMayRead) {
                    .scheduler = clock,
                    .methods = methods,
                    .pages = service.pages,
-                   .options = {.hosts = {"x"}, .origins = {"http://a"}},
+                   .options = {.access = {.origins = {"http://a"}, .hosts = {"x"}}},
                    .counters = {}};
   HttpServer other(open);
   TestPipe pipe(other);

@@ -80,7 +80,10 @@ class SharedPortListener final : public Listener {
       : scheduler_(scheduler), choose_(std::move(choose)), accept_(std::move(accept)) {}
   ~SharedPortListener() override { lifetime_.End(); }
   std::string address() const override { return below_->address(); }
-  void SetBelow(std::unique_ptr<Listener> below) { below_ = std::move(below); }
+  void SetBelow(std::unique_ptr<Listener> below, bool is_encrypted) {
+    below_ = std::move(below);
+    port_ = PortKindOf(below_->address(), is_encrypted);
+  }
 
   void Take(std::unique_ptr<Connection> connection) {
     if (waiting_.size() >= kWaitingMax) Decide(waiting_.begin()->first);
@@ -131,7 +134,7 @@ class SharedPortListener final : public Listener {
     const bool is_http = begun.starts_with("GET ") || begun.starts_with("HEAD") || begun.starts_with("PRI ");
     if (is_http) {
       HttpServer& server = choose_(*connection);
-      return server.Accept(std::move(connection));
+      return server.Accept(std::move(connection), port_);
     }
     accept_(std::move(connection));
   }
@@ -141,6 +144,7 @@ class SharedPortListener final : public Listener {
   const Network::Accept accept_;
   Lifetime lifetime_;
   std::unique_ptr<Listener> below_;
+  PortKind port_ = PortKind::kLoopback;
   std::map<uint64_t, std::unique_ptr<Waiting>> waiting_;
   uint64_t next_number_ = 1;
 };
@@ -153,7 +157,7 @@ absl::StatusOr<std::unique_ptr<Listener>> SharedPortNetwork::Listen(const std::s
     target->Take(std::move(connection));
   });
   if (!below.ok()) return below.status();
-  shared->SetBelow(*std::move(below));
+  shared->SetBelow(*std::move(below), is_encrypted_);
   return shared;
 }
 

@@ -22,11 +22,12 @@ class SharedPortNetwork final : public Network {
   // Who answers the HTTP of a connection: that may depend on whom the other side has proved to be.
   using ChooseServer = std::function<HttpServer&(const Connection& connection)>;
 
-  // Everything outlives this object and its listeners.
+  // Everything outlives this object and its listeners. `is_encrypted` says whether `below` uses TLS.
   SharedPortNetwork(Scheduler& scheduler, Network& below, HttpServer& http)
-      : SharedPortNetwork(scheduler, below, [&http](const Connection&) -> HttpServer& { return http; }) {}
-  SharedPortNetwork(Scheduler& scheduler, Network& below, ChooseServer choose)
-      : scheduler_(scheduler), below_(below), choose_(std::move(choose)) {}
+      : SharedPortNetwork(scheduler, below, /*is_encrypted=*/false,
+                          [&http](const Connection&) -> HttpServer& { return http; }) {}
+  SharedPortNetwork(Scheduler& scheduler, Network& below, bool is_encrypted, ChooseServer choose)
+      : scheduler_(scheduler), below_(below), is_encrypted_(is_encrypted), choose_(std::move(choose)) {}
 
   std::unique_ptr<Connection> Connect(const std::string& address, ConnectionHandler& handler) override {
     return below_.Connect(address, handler);
@@ -36,6 +37,7 @@ class SharedPortNetwork final : public Network {
  private:
   Scheduler& scheduler_;
   Network& below_;
+  const bool is_encrypted_;
   const ChooseServer choose_;
 };
 

@@ -249,13 +249,6 @@ absl::Status ReadTlsVersion(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-// Reads an allowlist. An empty result allows everything, so a list that contains * is cleared.
-std::vector<std::string> ReadAllowed(const FlagValues& flags, const std::string& flag) {
-  std::vector<std::string> allowed = flags.List(flag);
-  if (std::ranges::contains(allowed, "*")) allowed.clear();
-  return allowed;
-}
-
 absl::Status ReadLog(const FlagValues& flags, Settings& settings) {
   settings.log_level = flags.Text("log-level");
   settings.log_outputs = flags.List("log-outputs");
@@ -281,8 +274,8 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   settings.ciphers = flags.Text("cipher-suites");
   settings.certificate_years =
       static_cast<int>(std::clamp<uint64_t>(flags.Number("self-signed-cert-validity"), 1, 100));
-  settings.hosts = ReadAllowed(flags, "host-whitelist");
-  settings.origins = ReadAllowed(flags, "cors");
+  settings.hosts = flags.List("host-whitelist");
+  settings.origins = flags.List("cors");
   settings.heartbeat_micros = static_cast<int64_t>(flags.Number("heartbeat-interval")) * 1000;
   settings.election_timeout_micros = static_cast<int64_t>(flags.Number("election-timeout")) * 1000;
   settings.names_election_timeout = flags.IsSaid("election-timeout");

@@ -110,11 +110,11 @@ constexpr auto kFlags = std::to_array<Flag>({
      "peers."},
     {"self-signed-cert-validity", kNumber, "1",
      "The lifetime of certificates from --auto-tls and --peer-auto-tls, in years."},
-    {"host-whitelist", kText, "*",
-     "Comma-separated host names that HTTP requests without TLS may use; * allows any. This prevents DNS rebinding "
-     "attacks from web pages."},
-    {"cors", kText, "*",
-     "Comma-separated origins that may read HTTP responses in a browser, such as https://ui.example; * allows any."},
+    {"host-whitelist", kText, "",
+     "Comma-separated host names that HTTP requests without TLS may use, besides localhost and those in this member's "
+     "URLs; * allows any. If it is empty, only loopback ports refuse other names."},
+    {"cors", kText, "",
+     "Comma-separated origins whose web pages may send requests, such as https://ui.example; * allows any."},
     {"cipher-suites", kText, "", "Comma-separated standard names of the TLS 1.2 cipher suites that clients may use."},
     {"auth-token", kText, "simple",
      "The type of authentication token: 'simple', or 'jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=10m'."},

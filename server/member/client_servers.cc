@@ -16,7 +16,7 @@ constexpr size_t kRequestOverheadBytes = 512 << 10;
 // While accepting new clients is paused, connections that have been idle for this long are closed.
 constexpr int64_t kIdleTimeoutWhenFullMicros = 10'000'000;
 
-HttpOptions MakeHttpOptions(const Settings& settings, std::shared_ptr<MemoryBudget> memory) {
+HttpOptions MakeHttpOptions(const Settings& settings, const WebAccess& access, std::shared_ptr<MemoryBudget> memory) {
   HttpOptions options;
   options.message_bytes_max = settings.request_bytes_max + kRequestOverheadBytes;
   options.body_bytes_max = 2 * options.message_bytes_max;  // A request is larger as JSON than as protobuf.
@@ -24,17 +24,31 @@ HttpOptions MakeHttpOptions(const Settings& settings, std::shared_ptr<MemoryBudg
   options.memory = std::move(memory);
   options.connections_max = settings.client_connections_max;
   options.call_micros = static_cast<int64_t>(settings.threshold_divisor - 1);
-  options.hosts = settings.hosts;
-  options.origins = settings.origins.empty() ? std::vector<std::string>{"*"} : settings.origins;
+  options.access = access;
   if (settings.keepalive_interval_micros > 0) options.keepalive_interval_micros = settings.keepalive_interval_micros;
   if (settings.keepalive_timeout_micros > 0) options.keepalive_timeout_micros = settings.keepalive_timeout_micros;
   return options;
 }
 
-// Requires: `address` is a numeric "host:port".
-bool IsLoopback(const std::string& address) { return address.starts_with("127.") || address.starts_with("[::1]:"); }
-
 }  // namespace
+
+WebAccess WebAccessOf(const Settings& settings, const std::map<NodeId, std::string>& peer_addresses) {
+  WebAccess access{.origins = settings.origins, .hosts = settings.hosts};
+  for (const auto& urls :
+       {settings.listen_clients, settings.listen_metrics, settings.listen_peers, settings.zookeeper.admin_urls}) {
+    for (const Url& url : urls) access.own_addresses.push_back(url.address);
+  }
+  for (const auto& texts : {settings.client_urls, settings.peer_urls}) {
+    for (const std::string& text : texts) {
+      if (const auto url = ParseUrl(text); url.ok()) access.own_addresses.push_back(url->address);
+    }
+  }
+  for (const auto& [member, address] : peer_addresses) access.own_addresses.push_back(address);
+  std::erase_if(access.own_addresses, [](const std::string& address) {
+    return PortKindOf(address, /*is_encrypted=*/false) == PortKind::kSocketFile;
+  });
+  return access;
+}
 
 ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                              std::shared_ptr<MemoryBudget> memory, const RpcMethods& methods, HttpPages pages,
@@ -47,7 +61,7 @@ ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, c
                       .scheduler = env.scheduler(),
                       .methods = methods,
                       .pages = std::move(pages),
-                      .options = MakeHttpOptions(settings, std::move(memory)),
+                      .options = MakeHttpOptions(settings, page_service.options.access, std::move(memory)),
                       .counters = {}},
       page_service_(page_service) {}
 
@@ -91,7 +105,7 @@ absl::Status ClientServers::ListenForZooKeeper(const ZooKeeperAccept& accept, Ht
                                        .scheduler = env_.scheduler(),
                                        .methods = page_service_.methods,
                                        .pages = std::move(admin),
-                                       .options = {},
+                                       .options = {.access = page_service_.options.access},
                                        .counters = {}});
     admin_service_->counters.on_forced_close = page_service_.counters.on_forced_close;
     auto server = std::make_unique<HttpServer>(*admin_service_);
@@ -122,7 +136,7 @@ absl::StatusOr<std::unique_ptr<Listener>> ClientServers::ListenForZooKeeperAt(co
   const std::string bound = (*listener)->address();
   log_.Info("listening for ZooKeeper clients", {{"address", bound}, {"tls", is_secure ? "true" : "false"}});
   const bool needs_certificate = is_secure && RequiresZooKeeperCertificates(settings_);
-  if (!needs_certificate && !IsLoopback(bound)) {
+  if (!needs_certificate && PortKindOf(bound, /*is_encrypted=*/false) != PortKind::kLoopback) {
     log_.Warn("the ZooKeeper port is open to other hosts, and only ACLs protect znodes: etcd's users do not apply",
               {{"address", bound}});
   }

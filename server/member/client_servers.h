@@ -14,7 +14,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "core/types.h"
 #include "runtime/network.h"
+#include "runtime/web_access.h"
 #include "server/http/http_options.h"
 #include "server/http/http_pages.h"
 #include "server/http/http_server.h"
@@ -25,13 +27,16 @@
 
 namespace lockstep::runtime {
 
+// Returns who may call the HTTP ports of a member. The cluster may know it by one of `peer_addresses`.
+WebAccess WebAccessOf(const Settings& settings, const std::map<NodeId, std::string>& peer_addresses);
+
 class ClientServers {
  public:
   using ZooKeeperAccept = std::function<void(std::unique_ptr<Connection> connection, bool is_on_secure_port)>;
 
   // The client addresses serve the RPCs in `methods` and the plain HTTP endpoints in `pages`. The metrics
-  // addresses have a separate HTTP server, which passes every request to `page_service`. All references must
-  // outlive this object.
+  // addresses have a separate HTTP server, which passes every request to `page_service`. Its WebAccess applies to
+  // all ports. All references must outlive this object.
   ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                 std::shared_ptr<MemoryBudget> memory, const RpcMethods& methods, HttpPages pages,
                 HttpService& page_service);

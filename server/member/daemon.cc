@@ -167,7 +167,7 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
                     .methods = no_methods_,
                     .pages = [this](const HttpRequest& request,
                                     const std::shared_ptr<HttpReply>& reply) { parts_->pages.Serve(request, reply); },
-                    .options = {},
+                    .options = {.access = WebAccessOf(settings_, book_.record().addresses)},
                     .counters = {}},
       refusal_service_{.clock = env.clock(),
                        .scheduler = env.scheduler(),
@@ -242,7 +242,8 @@ std::unique_ptr<Network> Daemon::SharePeerPort(Network& below) {
     node_watch_.OnTrouble("whoever asks for a page", status);
     return refusal_server_;
   };
-  return WithAllPeerAddresses(std::make_unique<SharedPortNetwork>(env_.scheduler(), below, choose), settings_);
+  const bool has_tls = settings_.listen_peers.front().is_secure;
+  return WithAllPeerAddresses(std::make_unique<SharedPortNetwork>(env_.scheduler(), below, has_tls, choose), settings_);
 }
 
 absl::Status Daemon::OpenNode() {

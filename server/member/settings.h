@@ -85,8 +85,8 @@ struct Settings {
   int certificate_years = 1;  // Of those that are made automatically.
   std::string ciphers;
   bool allows_tls_1_2 = true;        // Clients.
-  std::vector<std::string> hosts;    // --host-whitelist; empty: any.
-  std::vector<std::string> origins;  // --cors; empty: any.
+  std::vector<std::string> hosts;    // --host-whitelist; "*" allows any.
+  std::vector<std::string> origins;  // --cors; "*" allows any.
 
   int64_t heartbeat_micros = 100'000;
   int64_t election_timeout_micros = 1'000'000;

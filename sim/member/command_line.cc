@@ -102,10 +102,8 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
     settings.auth_token = absl::StrCat("jwt,ttl=", 3 + 8 * scenario.round_micros() / 1'000'000,
                                        "s,sign-method=", context.tuning.jwt_method, ",priv-key=", kJwtKeyPath);
   }
-  if (context.tuning.restricts_hosts) {
-    settings.hosts = {StackWires::HostName(server)};
-    settings.origins = {kTrustedOrigin};
-  }
+  if (context.tuning.restricts_hosts) settings.hosts = {StackWires::HostName(server)};
+  settings.origins = {context.tuning.restricts_hosts ? kTrustedOrigin : "*"};
   settings.backups_are_images = context.tuning.backups_are_images;
   settings.checks_state_at_start = context.tuning.checks_state_at_start;
   settings.threshold_divisor = context.tuning.threshold_divisor;

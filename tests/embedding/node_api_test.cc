@@ -234,6 +234,9 @@ TEST_F(NodeApiTest, EventsAreLoggedAndMetricsAreServed) {
   EXPECT_THAT(Fetch(outsider, "GET /health HTTP/1.1\r\n\r\n"), HasSubstr("503"));
   EXPECT_THAT(Fetch(healthy, "GET /other HTTP/1.1\r\n\r\n"), HasSubstr("404"));
   EXPECT_THAT(Fetch(healthy, "PUT /metrics HTTP/1.1\r\n\r\n"), HasSubstr("405"));
+  EXPECT_THAT(Fetch(healthy, "GET /health HTTP/1.1\r\nHost: localhost:1\r\n\r\n"), HasSubstr("200 OK"));
+  EXPECT_THAT(Fetch(healthy, "GET /health HTTP/1.1\r\nHOST: page.example\r\nA: b\r\n\r\n"), HasSubstr("421"));
+  EXPECT_THAT(Fetch(healthy, "GET /health HTTP/1.1\r\nOrigin: https://page.example\r\n\r\n"), HasSubstr("403"));
   EXPECT_THAT(Fetch(healthy, std::string(8192, 'x')), HasSubstr("431"));
   members_.clear();
   EXPECT_THAT(lines, testing::Contains(HasSubstr("node 1 is the leader")));

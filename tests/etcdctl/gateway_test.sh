@@ -96,7 +96,7 @@ series() {
   watch_lines 2 '{"create_request":{"key":"Zm9v","start_revision":"1"}}'
 }
 
-patience+=("--host-whitelist=$cluster_host,localhost")
+patience+=("--host-whitelist=$cluster_host,localhost" "--cors=*")
 start_cluster "$lockstepd" "$folder/ours" 3 "${patience[@]}"
 series >"$folder/ours.out" 2>&1
 base="${client_url[2]}"

@@ -32,7 +32,7 @@ start_cluster "$folder/limited" "$folder" 3 --snapshot-count=50 --heartbeat-inte
 exec {writer}<>"/dev/tcp/$cluster_host/${client_url[1]##*:}"
 put() {
   local line answer='' length=0 body='{"key":"YQ==","value":"Yg=="}'
-  printf 'POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: %s\r\n\r\n%s' "${#body}" "$body" >&"$writer"
+  printf 'POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: %s\r\n\r\n%s' "${#body}" "$body" >&"$writer"
   while IFS= read -r -t 120 -u "$writer" line && [[ $line != $'\r' ]]; do
     if [[ $line == Content-Length:* ]]; then length="${line//[^0-9]/}"; fi
   done

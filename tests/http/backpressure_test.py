@@ -77,13 +77,13 @@ class FloodTest(unittest.TestCase):
 
     def test_pipelined_requests_that_are_never_read(self):
         for connection in [self.member.connect(port) for port in self.ports] + [self.connect_tls()]:
-            self.flood(connection, itertools.repeat(b'GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n' * 1000, 1000))
+            self.flood(connection, itertools.repeat(b'GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n' * 1000, 1000))
 
     def test_pipelined_requests_are_all_answered_in_order(self):
         self.member.put('k', 'v')
         requests = post('/v3/kv/range', {'key': b64('k')}, 'X-Padding: ' + 'x' * 500 + '\r\n')
         for connection in self.member.connect(), self.connect_tls():
-            connection.sendall((requests + b'GET /none HTTP/1.1\r\nHost: x\r\n\r\n') * 150)
+            connection.sendall((requests + b'GET /none HTTP/1.1\r\nHost: localhost\r\n\r\n') * 150)
             with connection.makefile('rb') as file:
                 self.assertEqual([read_response(file)[0] for _ in range(300)], [200, 404] * 150)
 
@@ -123,7 +123,7 @@ class FloodTest(unittest.TestCase):
         body = bytes(3 * MIB)
         message = WebSocket.frame(body)[:-1]
         for _ in range(110):
-            head = b'POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n\r\n'
+            head = b'POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 4000000\r\n\r\n'
             self.flood(self.member.connect(), [head, body])
             self.flood(WebSocket(self.member.connect(), '/v3/watch').socket, [message])
 
@@ -226,7 +226,7 @@ class FloodTest(unittest.TestCase):
         probe = member.connect()
         for _ in range(5):
             Http2(member.connect())
-        probe.sendall(b'GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n')
+        probe.sendall(b'GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n')
         self.assertEqual(read_response(probe.makefile('rb'))[0], 200)
 
     @unittest.skipUnless(CAP, 'the limit on watches follows from the memory cap')
@@ -252,7 +252,8 @@ class FloodTest(unittest.TestCase):
 
         def http1(pipelined):
             connection = member.connect()
-            connection.sendall(post('/v3/lock/lock', lock) + b'GET /version HTTP/1.1\r\nHost: x\r\n\r\n' * pipelined)
+            connection.sendall(post('/v3/lock/lock', lock) +
+                               b'GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n' * pipelined)
             return connection
 
         def http2():
@@ -286,7 +287,7 @@ class DescriptorTest(unittest.TestCase):
         for port in member.peer_port, member.metrics_port:
             for _ in range(200):
                 idle.append(member.connect(port))
-                idle[-1].sendall(b'GET /version HTTP/1.1\r\nHost: x\r\n\r\n')
+                idle[-1].sendall(b'GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n')
         with writer.makefile('rb') as file:
             for number in range(200):
                 writer.sendall(post('/v3/kv/put', {'key': b64(str(number)), 'value': b64(os.urandom(10000))}))

@@ -25,7 +25,7 @@ def grpc_message(message):
 
 def post(path, request, head=''):
     body = json.dumps(request)
-    return f'POST {path} HTTP/1.1\r\nHost: x\r\n{head}Content-Length: {len(body)}\r\n\r\n{body}'.encode()
+    return f'POST {path} HTTP/1.1\r\nHost: localhost\r\n{head}Content-Length: {len(body)}\r\n\r\n{body}'.encode()
 
 
 def read_response(file):
@@ -65,7 +65,8 @@ class Http2:
 
     def open(self, path, method='POST', content_type='application/grpc', more=b''):
         self.stream += 2
-        headers = {':method': method, ':scheme': 'http', ':path': path, ':authority': 'x', 'content-type': content_type}
+        headers = {':method': method, ':scheme': 'http', ':path': path, ':authority': 'localhost',
+                   'content-type': content_type}
         block = b''.join(b'\0' + hpack_string(name) + hpack_string(value) for name, value in headers.items())
         return frame(HEADERS, END_HEADERS | (END_STREAM if method == 'GET' else 0), self.stream, block + more)
 
@@ -99,7 +100,7 @@ class WebSocket:
         self.socket, self.file = connection, connection.makefile('rb')
         # This Sec-WebSocket-Key is the example from RFC 6455, section 1.3.
         key = base64.b64encode(b'the sample nonce').decode()
-        connection.sendall(f'GET {path} HTTP/1.1\r\nHost: x\r\nConnection: keep-alive, Upgrade\r\n'
+        connection.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: keep-alive, Upgrade\r\n'
                            'Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n'
                            f'Sec-WebSocket-Key: {key}\r\n{head}\r\n'.encode())
         self.status, self.headers = int(self.file.readline().split()[1]), {}

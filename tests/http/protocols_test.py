@@ -83,7 +83,7 @@ class WebSocketTest(unittest.TestCase):
             self.assertEqual((opcode, payload[:2]), (client.CLOSE, struct.pack('>H', code)), data[:10])
 
     def test_tokens_and_origins(self):
-        member = Server(self, LOCKSTEPD, {'bcrypt-cost': 4}).start()
+        member = Server(self, LOCKSTEPD, {'bcrypt-cost': 4, 'cors': '*'}).start()
         member.call('auth/user/add', name='root', password='secret')
         member.call('auth/role/add', name='root')
         member.call('auth/user/grant', user='root', role='root')

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/http/grpc_format.h"
 #include "server/rpc/congestion.h"
 
 namespace lockstep::runtime {
@@ -65,7 +66,7 @@ void GatewayCall::Begin(const HttpRequest& request, HttpService* counted) {
                    self->Close();
                  });
   if (is_websocket_) return reply_->AcceptWebSocket();
-  ParseRequests(request.body);
+  request.has_malformed_timeout ? OnParsed(absl::InvalidArgumentError(kMalformedTimeout)) : ParseRequests(request.body);
   Advance();
 }
 
@@ -120,7 +121,7 @@ void GatewayCall::OnParsed(absl::StatusOr<RequestBuffer> parsed) {
   }
   const RpcStatus status{RpcCode::kInvalidArgument, std::string(parsed.status().message())};
   Abort(status);
-  // Report a malformed request body in the JSON error format of unary calls, even for a streaming method.
+  // Report a malformed request in the JSON error format of unary calls, even for a streaming method.
   if (!is_websocket_) Write(HttpStatusOf(status.code), ErrorJson(status), false);
 }
 

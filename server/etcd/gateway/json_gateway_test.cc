@@ -26,12 +26,14 @@ class Client final : public HttpReply {
     if (ended) Forget();
   }
   size_t unsent_bytes() const override { return unsent; }
+  std::optional<std::string> TakeMessage() override { return std::exchange(message, std::nullopt); }
   void TakeAll() {
     unsent = 0;
     if (!ended) TellProgress();
   }
   void Leave() { TellGone(); }
 
+  std::optional<std::string> message;  // A WebSocket's client has sent this.
   HttpResponse first;
   std::string body;
   size_t unsent = 0;
@@ -190,6 +192,38 @@ TEST_F(JsonGatewayTest, ATimeoutOfZeroIsNoLimit) {
   clock.Advance(1'000'000);
   EXPECT_FALSE(kept->metadata().timeout_micros.has_value());
   EXPECT_FALSE(client->ended);
+}
+
+TEST_F(JsonGatewayTest, AWebSocketIgnoresItsTimeout) {
+  for (const bool is_malformed : {false, true}) {
+    const auto client = std::make_shared<Client>();
+    client->message = "{}";
+    HttpRequest request{
+        .method = "GET", .path = "/v3/watch", .is_websocket = true, .has_malformed_timeout = is_malformed};
+    if (!is_malformed) request.timeout_micros = 300;
+    gateway.Serve(request, client);
+    client->TakeAll();
+    clock.Advance(1'000'000);
+    EXPECT_FALSE(kept->metadata().timeout_micros.has_value());
+    SendEvent("a");
+    EXPECT_TRUE(client->body.contains("events")) << client->body;
+    EXPECT_FALSE(client->ended);
+    client->Leave();
+  }
+}
+
+TEST_F(JsonGatewayTest, AMalformedTimeoutIsRefusedInJson) {
+  for (const char* path : {"/v3/kv/range", "/v3/watch"}) {
+    const auto client = std::make_shared<Client>();
+    gateway.Serve({.method = "POST", .path = path, .body = R"({"key":"bGF0ZXI="})", .has_malformed_timeout = true},
+                  client);
+    EXPECT_EQ(kept, nullptr);
+    EXPECT_EQ(client->first.status, 400);
+    EXPECT_EQ(client->first.content_type, "application/json");
+    const auto error = nlohmann::json::parse(client->body);
+    EXPECT_EQ(error.at("code"), 3);
+    EXPECT_TRUE(error.at("message").get<std::string>().starts_with("invalid Grpc-Timeout"));
+  }
 }
 
 TEST_F(JsonGatewayTest, AStreamEndsAtItsTimeout) {
