@@ -126,8 +126,10 @@ absl::Status ServerLoop::Serve(int stop_fd) {
       loop.real() == nullptr
           ? Simulator::Current()->PrepareMember()
           : posix.emplace(*loop.real(), log_, has_own_thread_ ? [this] { Halt(); } : std::function<void()>());
+  runtime::Settings settings = settings_;
+  if (options_.enable_auth) settings.awaits_auth = [this] { return !has_enabled_auth_; };
   auto member = std::make_unique<runtime::MemberServer>(
-      env, settings_, log_,
+      env, std::move(settings), log_,
       runtime::MemberServer::Callbacks{.started = [this](const absl::Status& status) { OnStarted(status); },
                                        .ready = [this] { AwaitRoom(kRoomPolls); },
                                        .stopped = [this](const absl::Status& why) { OnFailure(why); }});
@@ -212,13 +214,13 @@ void ServerLoop::AwaitRoom(int polls) {
 }
 
 void ServerLoop::OnCaughtUp() {
-  // A joining member skips EnableAuth: it starts as a learner, which serves no auth calls, and its cluster has
-  // authentication enabled already.
-  if (!options_.enable_auth || settings_.joins) return OnReady();
+  if (!options_.enable_auth) return OnReady();
+  // A joining member skips EnableAuth: it starts as a learner, which serves no auth calls.
+  if (settings_.joins) return OnAuthEnabled();
   const bool lacks_version = member_->daemon()->machine().state()->cluster_version() < kvsm::kClusterVersionAuth;
   EnableAuth(core_->caller, options_.credentials.password, kNever, [=, this](const Result<Empty>& enabled) {
     if (is_stopping_ || is_halted_) return;
-    if (enabled.ok()) return OnReady();
+    if (enabled.ok()) return OnAuthEnabled();
     // The cluster version rises only once every founder is running. Each attempt waits for two election timeouts.
     if (lacks_version && absl::IsFailedPrecondition(enabled.status())) {
       log_.Warn("authentication is not enabled yet", {{"why", std::string(enabled.status().message())}});
@@ -227,6 +229,20 @@ void ServerLoop::OnCaughtUp() {
       });
     }
     OnFailure({enabled.status().code(), "cannot enable authentication: " + std::string(enabled.status().message())});
+  });
+}
+
+void ServerLoop::OnAuthEnabled() {
+  has_enabled_auth_ = member_->daemon()->machine().state()->auth().enabled();
+  if (has_enabled_auth_) return OnReady();
+  if (settings_.joins) {
+    return OnFailure(absl::FailedPreconditionError(
+        "ServerOptions::enable_auth: this member has joined a cluster whose authentication is off; enable it on "
+        "another member, or clear this option"));
+  }
+  // The leader may have answered before this member has applied the command.
+  core_->caller.RunLater(kRoomPollMicros, [this] {
+    if (!is_stopping_ && !is_halted_) OnCaughtUp();
   });
 }
 

@@ -53,6 +53,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   void OnStarted(const absl::Status& status);
   void AwaitRoom(int polls);
   void OnCaughtUp();
+  void OnAuthEnabled();
   void OnReady();
   void OnFailure(const absl::Status& why);
   void BeginStop();
@@ -84,6 +85,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   runtime::MemberServer* member_ = nullptr;
   ClientCore* core_ = nullptr;
   bool is_stopping_ = false;
+  bool has_enabled_auth_ = false;
   absl::Status failure_;
 
   mutable std::mutex mutex_;  // The mutex guards the remaining fields.

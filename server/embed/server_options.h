@@ -82,7 +82,8 @@ struct ServerOptions {
   // Server::client() logs in as this user if the cluster has authentication enabled.
   Credentials credentials = {};
   // If true, the member creates the user root with the password in `credentials`, whose user must be "root", and
-  // enables authentication before it reports that it is ready.
+  // enables authentication before it reports that it is ready. Calls at `client_url` wait until then. A member that
+  // joins a cluster stops if authentication is off there.
   bool enable_auth = false;
   std::chrono::milliseconds default_timeout = std::chrono::seconds(5);
 

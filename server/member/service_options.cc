@@ -87,6 +87,7 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
   options.quota_bytes = options.quota_follows_memory ? kEtcdQuotaBytes : settings.quota_bytes;
   options.resident_quota_bytes = options.quota_follows_memory ? kEtcdQuotaBytes : settings.resident_quota_bytes;
   options.is_heap_full = settings.is_heap_full;
+  options.awaits_auth = settings.awaits_auth;
   options.memory = std::move(memory);
   options.cache_bytes = settings.keeps_on_disk ? settings.cache_bytes : 0;
   options.disarms_quota_alarm = settings.manages_quota;

@@ -79,6 +79,7 @@ struct Settings {
   std::string auth_token;  // As --auth-token says it.
   int64_t auth_token_ttl_seconds = 300;
   int bcrypt_cost = 10;
+  std::function<bool()> awaits_auth;  // An embedded server sets this, which is passed on to ServiceOptions.
 
   TlsSettings client_tls;
   TlsSettings peer_tls;

@@ -227,6 +227,41 @@ TEST(ServerTest, ServesEtcdctlWithAuthenticationAndMetrics) {
   }
 }
 
+TEST(ServerTest, ServesNoAnonymousCallWhileItEnablesAuthentication) {
+  ServerOptions options = QuietOptions();
+  options.client_url = "http://127.0.0.1:0";
+  options.credentials = {"root", "secret"};
+  options.enable_auth = true;
+  const auto server = Must(Server::Start(options));
+  const auto anonymous = Must(Client::Connect({.endpoints = {server->client_url()}}));
+  const auto root = Must(Client::Connect({.endpoints = {server->client_url()}, .credentials = options.credentials}));
+  auto refused = anonymous->PutAsync("anonymous", "x", {}, kTimeout);
+  auto served = root->PutAsync("root", "x", {}, kTimeout);
+  // While authentication is off, any token would do.
+  EXPECT_THAT(Shell("curl -s --noproxy '*' -H 'Authorization: invented' -d '{\"key\":\"YQ==\"}' " +
+                    server->client_url() + "/v3/kv/put"),
+              HasSubstr("\"error\""));
+  EXPECT_FALSE(refused.Get().ok());
+  EXPECT_TRUE(served.Get().ok());
+  ASSERT_EQ(server->WaitUntilReady(), absl::OkStatus());
+  EXPECT_EQ(Must(server->client().Range(KeyRange::Prefix("a"))).count, 0);
+
+  // Root may still turn authentication off.
+  Must(server->client().SetAuthEnabled(false));
+  Must(anonymous->Put("anonymous", "x", {}, kTimeout));
+}
+
+TEST(ServerTest, AMemberThatNeedsAuthenticationStopsInAClusterWithoutIt) {
+  std::vector<ServerOptions> cluster = ClusterOptions(2);
+  cluster[0].initial_cluster = {};
+  const auto first = Must(Server::Start(cluster[0]));
+  ASSERT_EQ(first->WaitUntilReady(), absl::OkStatus());
+  Must(first->client().AddLearner(cluster[1].peer_url));
+  cluster[1].join_existing = cluster[1].enable_auth = true;
+  cluster[1].credentials = {"root", "secret"};
+  EXPECT_THAT(Must(Server::Start(cluster[1]))->WaitUntilReady().message(), HasSubstr("whose authentication is off"));
+}
+
 TEST(ServerTest, AsksClientsForCertificates) {
   ServerOptions options = QuietOptions();
   options.client_url = "https://127.0.0.1:0";

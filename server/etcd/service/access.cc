@@ -207,7 +207,7 @@ Error Access::CheckCaller(const RpcControl& call, const Row& row) {
 }
 
 bool Access::AdmitsNow(const RpcControl& call, const Row& row) {
-  if (IsHeldBack(row)) return false;
+  if (IsHeldBack(call, row)) return false;
   const bool has_token = !call.metadata().token.empty();
   // Wait before judging the token: this member may lag and not have applied AuthEnable yet.
   if (has_token && !auth().enabled()) return false;
@@ -216,7 +216,7 @@ bool Access::AdmitsNow(const RpcControl& call, const Row& row) {
 }
 
 void Access::AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::function<void(Error error)> done) {
-  if (IsHeldBack(row)) {
+  if (IsHeldBack(*call, row)) {
     const int64_t deadline = clock_.ReadMonotonic().micros + options_.request_timeout_micros;
     parked_.push_back({std::move(call), &row, deadline, std::move(done)});
     if (!release_.is_set()) release_.Set(options_.poll_micros(), [this] { ReleaseParked(); });
@@ -234,7 +234,8 @@ void Access::AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::func
 
 // ---- Calls that arrive while the member starts.
 
-bool Access::IsHeldBack(const Row& row) const {
+bool Access::IsHeldBack(const RpcControl& call, const Row& row) const {
+  if (call.metadata().connection != 0 && options_.awaits_auth != nullptr && options_.awaits_auth()) return true;
   if (row.reads_keys) return !is_open_;
   return !reads_.caught_up() && (options_.had_users || auth().was_used());
 }
@@ -252,7 +253,7 @@ void Access::ReleaseParked() {
   const int64_t now = clock_.ReadMonotonic().micros;
   for (Parked& parked : std::exchange(parked_, {})) {
     if (parked.call->ended()) continue;
-    if (!IsHeldBack(*parked.row)) {
+    if (!IsHeldBack(*parked.call, *parked.row)) {
       AdmitLater(std::move(parked.call), *parked.row, std::move(parked.done));
     } else if (now >= parked.deadline_micros && parked.row->method != kWatchMethod) {
       parked.done(Error::kTimeout);

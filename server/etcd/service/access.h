@@ -12,6 +12,7 @@
 //   - A call that returns keys waits until the member has caught up and Access::Open has been called. The startup
 //     corruption check calls Open when it passes, times out or is skipped.
 //   - Any other call waits only until the member has caught up, and not at all if the member has never had users.
+// A member that is about to enable authentication also holds back every call of another process until it has done so.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_ACCESS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_ACCESS_H_
 
@@ -79,7 +80,7 @@ class Access {
   struct Row;
   class Held;
 
-  // A Parked holds a call that waits until the member has caught up after its start, or until Open is called.
+  // A Parked holds a call that is held back after the start of the member.
   struct Parked {
     std::shared_ptr<RpcCall> call;
     const Row* row = nullptr;
@@ -88,7 +89,7 @@ class Access {
   };
 
   static const Row& RowOf(std::string_view name);
-  bool IsHeldBack(const Row& row) const;
+  bool IsHeldBack(const RpcControl& call, const Row& row) const;
   // Resumes the queued calls (`parked_`) that may now proceed, and fails those that have timed out.
   void ReleaseParked();
   // Checks the caller's rights against this member's current users and roles. Returns kNone if the call is allowed.

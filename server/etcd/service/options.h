@@ -71,6 +71,8 @@ struct ServiceOptions {
   std::shared_ptr<const Jwt> jwt;        // Tokens are signed; null: they are kept by the members.
   // True if ServiceObserver::OnHasUsers was called in an earlier run of this member.
   bool had_users = false;
+  // If set, the calls of other processes wait while this returns true.
+  std::function<bool()> awaits_auth;
   // Runs `work`, which hashes a password, on another thread, then `done` on the node's; null: there is none.
   using Aside = std::function<void(std::function<void()> work, std::function<void()> done)>;
   Aside aside;
