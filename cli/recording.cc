@@ -99,7 +99,10 @@ absl::StatusOr<uint64_t> Save(const RecordingSource& source, int64_t since, cons
     for (uint64_t from = 0; from < file.bytes;) {
       const auto piece = source.read(file.name, from);
       // The member may have deleted its oldest file since the files were listed.
-      if (!piece.ok() && from == 0 && saved == 0) break;
+      if (!piece.ok() && from == 0 && saved == 0) {
+        const auto left = source.list();
+        if (left.ok() && !std::ranges::contains(*left, file.name, &RecordingFile::name)) break;
+      }
       if (!piece.ok()) return piece.status();
       if (piece->empty()) break;
       out.write(piece->data(), static_cast<std::streamsize>(piece->size()));

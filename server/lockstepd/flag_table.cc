@@ -52,7 +52,8 @@ constexpr auto kFlags = std::to_array<Flag>({
      "Record responses to clients, with keys and values hashed, so that `lockstep check` can verify them. Each "
      "response takes about 50 bytes."},
     {"record-answers-salt", kText, "",
-     "A secret that salts those hashes, so that keys cannot be guessed from them. It must be the same on all members."},
+     "A secret that salts those hashes, so that keys cannot be guessed from them. It must be the same on all members. "
+     "Without it, /recording does not serve them."},
     {"quota-backend-bytes", kText, "0",
      "Reject writes when keys and values reach this size, in bytes. 0 selects 2 GiB, but with the memory engine at "
      "most a third of the memory pool. A negative value disables the quota."},

@@ -23,6 +23,17 @@ client() { ETCDCTL_API=3 etcdctl --endpoints="$ENDPOINTS" "$@" >/dev/null; }
 has_answers() { [[ $(lockstep check "$cluster_folder"/m? 2>&1) =~ (^|$'\n')$1\ answer ]]; }
 # Waits until the members have written $1 responses to their data directories.
 record() { retry has_answers "$1" || fail "not $1 responses on disk: $(lockstep check "$cluster_folder"/m? 2>&1)"; }
+count_answers() { { lockstep check "$1" 2>&1 || true; } | grep -oP '^\d+(?= answers? of)' || echo 0; }
+# Some of member 1's responses have no salt. It must serve only the $1 others.
+expect_refusal() {
+  local name
+  for name in $(curl -sf "${client_url[1]}/recording" | cut -d ' ' -f 1); do
+    curl -sf "${client_url[1]}/recording/$name" || true
+  done >"$folder/served.recording"
+  (($(count_answers "$folder/served.recording") == $1)) || fail 'unsalted hashes are served, or salted ones are not'
+  [[ $(lockstep recording save "${client_url[1]}" --output="$folder/refused" 2>&1) == *'from the data directory'* ]] ||
+    fail 'the refusal does not say what to do'
+}
 
 # ---- Run the manual's commands on three healthy members.
 start_cluster "$lockstepd" "$folder/three" 3 --record-answers --record-answers-salt=pepper \
@@ -78,4 +89,22 @@ if lockstep check --keys=keys "$folder/one/before" "$folder/one/m1" >verdict; th
 cat verdict
 grep -A1 'WRONG: a get of .secret. at member 1' verdict | grep -q 'told of revision 2, though revision 3 had been returned' || fail 'the stale read is not found'
 grep -A1 'WRONG: a put of key [0-9a-f]* at member 1' verdict | grep -q 'made revision 3' || fail 'the lost write is not found'
+stop_cluster
+
+# ---- Serve only salted hashes, whatever the flags of earlier starts were.
+start_cluster "$lockstepd" "$folder/salts" 1
+restart() {
+  stop_member 1
+  start_member 1 "$@"
+  await_ready 1
+}
+puts=0
+for step in 0: 1:pepper 2:pepper 0:; do
+  restart --record-answers "--record-answers-salt=${step#*:}"
+  client put "key$((++puts))" value
+  record "$puts"
+  expect_refusal "${step%:*}"
+done
+restart
+expect_refusal 0
 echo PASS

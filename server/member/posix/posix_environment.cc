@@ -193,7 +193,7 @@ absl::Status PosixEnvironment::WriteFile(const std::string& directory, const std
 }
 
 HttpResponse PosixEnvironment::ServeRecordingPage(const std::string& directory, const HttpRequest& request) {
-  return ServeRecording(Resolve(directory), request);
+  return recording_page_.Serve(Resolve(directory), request);
 }
 
 absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> PosixEnvironment::OpenEngine(kvsm::DiskOptions options) {
@@ -239,8 +239,18 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
         });
     return !is_in_flags && !CheckAddress("addresses", member.second, /*needs_port=*/true).ok();
   });
+  const std::string recording = node_options.directory + "/recording";
+  const bool has_salt = !settings.answers_salt.empty();
+  const auto salted = settings.records_answers ? SaltedFileUpdate(recording, has_salt) : std::nullopt;
   auto node = Node::Start(loop_, node_options, parts.machine, &parts.observer);
   if (!node.ok()) return node.status();
+  // No client has been served yet. A member with a salt may go on without the file, and then serves less.
+  if (salted.has_value()) {
+    const absl::Status status = ReplaceFile(loop_.calls(), recording, kSaltedName, *salted);
+    if (!status.ok() && !has_salt) return status;
+    if (!status.ok())
+      log_.Warn("/recording will refuse the recorded responses", {{"why", std::string(status.message())}});
+  }
   return std::make_unique<PosixNode>(*std::move(node));
 }
 

@@ -12,6 +12,7 @@
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/posix_entropy.h"
 #include "server/member/environment.h"
+#include "server/member/posix/recording_page.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {
@@ -61,6 +62,7 @@ class PosixEnvironment final : public MemberEnvironment {
   const LogLines& log_;
   const std::function<void()> halt_;
   PosixEntropy entropy_;
+  RecordingPage recording_page_;
   // These describe the outermost directory that is locked.
   std::string locked_name_;
   std::weak_ptr<const DirectoryHandle> locked_;

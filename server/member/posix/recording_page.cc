@@ -3,13 +3,18 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/little_endian.h"
+#include "traces/format.h"
+#include "traces/frame.h"
 #include "traces/recording_reader.h"
 
 namespace lockstep::runtime {
@@ -21,6 +26,18 @@ bool IsRecordingName(std::string_view name) {
   return dot != std::string_view::npos && dot > 0 && name.substr(dot) == traces::kRecordingSuffix &&
          std::all_of(name.begin(), name.begin() + static_cast<ptrdiff_t>(dot),
                      [](char c) { return c >= '0' && c <= '9'; });
+}
+
+// Requires: `name` is that of a recording file.
+uint64_t NumberOf(const std::string& name) {
+  uint64_t number = 0;
+  return absl::SimpleAtoi(name.substr(0, name.find('.')), &number) ? number : 0;
+}
+
+std::optional<uint64_t> FirstSaltedFile(const std::string& directory) {
+  uint64_t number = 0;
+  if (std::ifstream(directory + "/" + kSaltedName) >> number) return number;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -39,7 +56,37 @@ absl::StatusOr<std::vector<RecordingFile>> ListRecording(const std::string& dire
   return absl::NotFoundError(absl::StrCat("there is no recording in ", directory));
 }
 
-HttpResponse ServeRecording(const std::string& directory, const HttpRequest& request) {
+std::optional<std::string> SaltedFileUpdate(const std::string& directory, bool has_salt) {
+  if (!has_salt) {
+    std::error_code failed;
+    const uintmax_t bytes = std::filesystem::file_size(directory + "/" + kSaltedName, failed);
+    if (bytes == 0 || failed == std::errc::no_such_file_or_directory) return std::nullopt;
+    return "";
+  }
+  if (FirstSaltedFile(directory).has_value()) return std::nullopt;
+  // Each start begins a new file.
+  const auto files = ListRecording(directory);
+  return absl::StrCat(files.ok() ? NumberOf(files->back().name) + 1 : 1, "\n");
+}
+
+bool RecordingPage::MayHaveAnswers(const std::string& path, bool is_new_download) {
+  // A record of a recording has one field, so its first byte is that field's tag.
+  constexpr char kAnswersTag = traces::proto::Record::kAnswersFieldNumber << 3 | 2;
+  if (std::exchange(scanned_path_, path) != path || is_new_download) scanned_bytes_ = traces::FirstLine().size();
+  std::ifstream file(path, std::ios::binary);
+  if (!file.seekg(static_cast<std::streamoff>(scanned_bytes_))) return true;
+  for (std::array<char, traces::kFrameHeaderBytes> head{}; file.read(head.data(), head.size());) {
+    const auto bytes = LoadLittle<uint32_t>(head.data());
+    const int tag = file.peek();
+    if (tag == kAnswersTag || bytes > traces::kRecordBytesMax) return true;
+    if (tag == std::ifstream::traits_type::eof()) break;
+    scanned_bytes_ += head.size() + bytes;
+    file.ignore(bytes);
+  }
+  return file.bad();
+}
+
+HttpResponse RecordingPage::Serve(const std::string& directory, const HttpRequest& request) {
   const std::string_view path = request.path;
   if (path == kRecordingPath) {
     const auto files = ListRecording(directory);
@@ -63,6 +110,16 @@ HttpResponse ServeRecording(const std::string& directory, const HttpRequest& req
   file.seekg(static_cast<std::streamoff>(from));
   file.read(response.body.data(), static_cast<std::streamsize>(response.body.size()));
   response.body.resize(static_cast<size_t>(std::max<std::streamsize>(0, file.gcount())));
+  // This comes after the read, because the file may be growing.
+  if (NumberOf(name) < FirstSaltedFile(directory).value_or(UINT64_MAX) &&
+      MayHaveAnswers(directory + "/" + name, /*is_new_download=*/from == 0)) {
+    return {
+        .status = 403,
+        .body =
+            name +
+            " may hold unsalted hashes of keys and values. Save the recording from the data directory. "
+            "What a member records with --record-answers-salt from 0.5.0 on is served here; select it with --since.\n"};
+  }
   return response;
 }
 
