@@ -148,6 +148,20 @@ def run_members(directory):
     passed("the commands of the StatefulSet's pods form a cluster, pass their probes and replicate a write")
 
 
+def check_network_policy():
+    """Reads the policy as the API server has stored it. No network plugin runs here."""
+    policy = json.loads(run(*KUBECTL, "get", "networkpolicy", "lockstepd", "--output=json"))["spec"]
+    members = json.loads(run(*KUBECTL, "get", "statefulset", "lockstepd", "--output=json"))["spec"]
+    require(policy["podSelector"] == members["selector"], "the policy does not select the members")
+    (container,) = members["template"]["spec"]["containers"]
+    for port in container["ports"]:
+        sources = [rule.get("from") for rule in policy["ingress"]
+                   if "ports" not in rule or port["containerPort"] in [allowed["port"] for allowed in rule["ports"]]]
+        expected = [{"podSelector": members["selector"]}] if port["name"] == "peer" else None
+        require(sources == [expected], f"the {port['name']} port is open to {sources}")
+    passed("the network policy opens the peer port only to the members")
+
+
 def edit_template_while_a_member_is_down():
     def uids():
         items = json.loads(run(*KUBECTL, "get", "pods", f"--selector={selector}", "--output=json"))["items"]
@@ -179,6 +193,7 @@ def main():
     with work_directory("kubernetes") as directory:
         start_control_plane()
         apply_manifests()
+        check_network_policy()
         run_jobs(directory / "results")
         run_members(directory)
         edit_template_while_a_member_is_down()

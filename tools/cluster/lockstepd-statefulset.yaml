@@ -1,5 +1,5 @@
 # Runs three members of lockstepd. Clients connect to http://lockstepd-client:2379. Set the image before you apply it.
-# It enables neither TLS nor authentication, so every pod that can reach the members has full access.
+# It enables neither TLS nor authentication, so every pod that can reach the client port has full access to the keys.
 apiVersion: v1
 kind: Service
 metadata:
@@ -151,3 +151,25 @@ spec:
         resources:
           requests:
             storage: 20Gi
+---
+# Whoever reaches the peer port can pose as a member. This policy takes effect only if the network plugin enforces it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: lockstepd
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: lockstepd
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: lockstepd
+      ports:
+        - port: 2380
+    # Add any other port that you open, such as ZooKeeper's.
+    - ports:
+        - port: 2379
+        - port: 2381
