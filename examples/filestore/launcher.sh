@@ -47,15 +47,26 @@ done
 mkdir -p -- "$data" ${bulk:+"$bulk"}
 exec {lock}>>"$data/processes"
 flock --nonblock "$lock" || fail 1 "a file store is already running in $data"
-[[ -s $data/processes ]] || echo "${count:-5}" >&"$lock"
-[[ -z $count || $count == "$(<"$data/processes")" ]] || fail 2 "$data belongs to $(<"$data/processes") processes"
-count="$(<"$data/processes")"
+stored="$(<"$data/processes")"
+[[ -z $count || -z $stored || $count == "$stored" ]] || fail 2 "$data belongs to $stored processes"
+count="${stored:-${count:-5}}"
 
 peers=() clients=''
 for ((i = 1; i <= count; i++)); do
   peers+=("127.0.0.1:$((port + 10 + i))")
   clients+="${clients:+,}127.0.0.1:$((port + i))"
 done
+
+# Replaces the calling shell with server $1, which gets the other arguments as flags.
+serve() {
+  exec "$FILESTORE_SERVER" ${bulk:+"--bulk=$bulk/$1"} "--metrics=127.0.0.1:$((port + 20 + $1))" "${@:2}" -- \
+    "$1" "$data/$1" "127.0.0.1:$((port + $1))" "${peers[@]}" {lock}>&-
+}
+
+if [[ -z $stored ]]; then
+  for ((i = 1; i <= count; i++)); do (serve "$i" --create "$@") || fail 1 "server $i could not be created"; done
+  echo "$count" >&"$lock"
+fi
 
 # shellcheck disable=SC2317  # The traps call it.
 stop() {
@@ -71,8 +82,7 @@ trap 'exit 0' INT TERM HUP
 pids=()
 for ((i = 1; i <= count; i++)); do
   : >"$data/$i.log"
-  "$FILESTORE_SERVER" ${bulk:+"--bulk=$bulk/$i"} "--metrics=127.0.0.1:$((port + 20 + i))" "$@" -- \
-    "$i" "$data/$i" "127.0.0.1:$((port + i))" "${peers[@]}" >>"$data/$i.log" 2>&1 {lock}>&- &
+  serve "$i" "$@" >>"$data/$i.log" 2>&1 &
   pids[i]=$!
 done
 for ((i = 1; i <= count; i++)); do

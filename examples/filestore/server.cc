@@ -4,6 +4,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdint>
+#include <filesystem>
 #include <iostream>
 #include <latch>
 #include <memory>
@@ -26,6 +27,7 @@ constexpr char kUsage[] = R"(usage: server [FLAG...] NUMBER DIRECTORY CLIENTS PE
 
 Runs server NUMBER, which listens for clients at CLIENTS and for the other servers at its PEER. Addresses are HOST:PORT.
 
+  --create              prepares DIRECTORY for a new store, and exits; do this once for each of its servers
   --bulk=DIRECTORY      keeps the files' data there, for example on another disk than the log
   --metrics=HOST:PORT   serves /metrics and /health
   --gc-seconds=N        the interval of garbage collection (default: 10)
@@ -37,7 +39,7 @@ Runs server NUMBER, which listens for clients at CLIENTS and for the other serve
   --admin=NAME          lets the certificate with this common name use `lockstep groups`; needs --tls
   --backups=DIRECTORY   lets that administrator write and restore backups there
   --incarnation=N       must be raised whenever the server has lost a disk and starts empty (default: 0)
-  --join                creates no groups: for a server that is added later, or that is to restore backups
+  --join                starts empty: for a server that is added later, or that is to restore backups
   --cluster=N           another cluster id, for a store that is restored from backups
 )";
 constexpr int64_t kSecond = 1'000'000;
@@ -57,13 +59,29 @@ lockstep::MachineFactory MakeFactory(const lockstep::ObjectOptions& options) {
       };
 }
 
+// An empty directory may be a lost or unmounted disk. If its server created groups, they could replace lost ones, and
+// clients would find the store empty.
+absl::Status RefuseEmptyDirectory(const std::string& directory) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(directory, error), end; at != end; at.increment(error)) {
+    if (at->path().filename() != "lost+found") return absl::OkStatus();
+  }
+  // MultiNode::Start reports any other error.
+  if (error && error != std::errc::no_such_file_or_directory) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      directory +
+      " holds no file store. If its disk is lost, start with the next --incarnation, and then use `lockstep groups` to "
+      "`replace` this server and to `restore` each missing group. To add a server, use --join. Only for a new store, "
+      "run each server once with --create");
+}
+
 // Creates this server's first replicas. Group N begins on server N and the next two, wrapping around.
 absl::Status CreateGroups(lockstep::MultiNode& node, lockstep::NodeId self, size_t servers) {
   for (uint64_t group = kNamesGroup; group <= kLastDataGroup; ++group) {
     std::vector<lockstep::NodeId> founders;
     founders.reserve(3);
     for (uint64_t i = 0; i < 3; ++i) founders.push_back({static_cast<uint32_t>((group - 1 + i) % servers + 1), 0});
-    // A replica that has failed or moved since an earlier start must not keep the others from serving.
+    // An earlier attempt may have been interrupted.
     if (std::ranges::count(founders, self) == 0 || node.HasHosted(group)) continue;
     absl::Status status =
         node.CreateGroup(group, group == kNamesGroup ? "names" : "objects", founders, std::chrono::minutes(1));
@@ -120,6 +138,7 @@ int Main(Arguments arguments) {
   if (const auto name = arguments.Text("--admin")) options.admin.administrators = {*name};
   for (uint64_t group = kNamesGroup; group <= kLastDataGroup; ++group) options.admin.needed_groups.insert(group);
   options.admin.backup_directory = arguments.Text("--backups").value_or("");
+  const bool creates = arguments.Text("--create").has_value();
   const bool joins = arguments.Text("--join").has_value();
 
   const std::vector<std::string>& words = arguments.positional();
@@ -136,6 +155,9 @@ int Main(Arguments arguments) {
   options.directory = words[1];
   for (uint32_t i = 1; i + 2 < words.size(); ++i) options.addresses[{i, 0}] = words[i + 2];
   options.listen_address = options.addresses.extract({number, 0}).mapped();
+  if (!creates && !joins && options.id.incarnation == 0) {
+    if (const absl::Status status = RefuseEmptyDirectory(options.directory); !status.ok()) return Fail(status);
+  }
 
   // The signals are blocked before any other thread starts, so that only this thread receives them.
   sigset_t signals;
@@ -157,9 +179,12 @@ int Main(Arguments arguments) {
 
   const auto node = lockstep::MultiNode::Start(options, MakeFactory(objects));
   if (!node.ok()) return Fail(node.status());
-  absl::Status status = joins ? absl::OkStatus() : CreateGroups(**node, options.id, words.size() - 3);
-  if (status.ok()) status = (*node)->ServeClients(words[2]);
-  if (!status.ok()) return Fail(status);
+  // This exits, so that the flag cannot stay in a service's command line until a disk is lost.
+  if (creates) {
+    const absl::Status status = joins ? absl::OkStatus() : CreateGroups(**node, options.id, words.size() - 3);
+    return status.ok() ? 0 : Fail(status);
+  }
+  if (const absl::Status status = (*node)->ServeClients(words[2]); !status.ok()) return Fail(status);
   std::cout << "listening for clients at " << (*node)->client_address() << std::endl;
   FileStore store(
       client.emplace(std::vector{(*node)->client_address()},

@@ -55,6 +55,7 @@ class Cluster:
         self.prefixes = {}  # A server's command line begins with these words.
         self.output_starts = {}
         self.clients = []
+        self.started = set()
 
     def bulk(self, number):
         return self.directory / f'bulk{number}'
@@ -65,12 +66,16 @@ class Cluster:
     def output(self, number):
         return self.directory / f'{number}.log'
 
-    def server_command(self, number):
+    def server_command(self, number, *flags):
         return [SERVER, f'--bulk={self.bulk(number)}', f'--metrics={HOST}:{7420 + number}', '--gc-seconds=1',
-                *self.flags, str(number), self.state(number), f'{HOST}:{7400 + number}',
+                *self.flags, *flags, str(number), self.state(number), f'{HOST}:{7400 + number}',
                 *(f'{HOST}:{7410 + n}' for n in self.numbers)]
 
     def start(self, *numbers):
+        for number in numbers:
+            if number not in self.started and not self.state(number).exists():
+                subprocess.run(self.server_command(number, '--create'), check=True, timeout=TIMEOUT_SECONDS)
+            self.started.add(number)
         for number in numbers:
             with open(self.output(number), 'ab') as output:
                 self.output_starts[number] = output.tell()

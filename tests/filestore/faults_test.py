@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Tests the file store with damaged data, crashed clients and a full disk."""
 import os
+import shutil
 import signal
+import subprocess
 import unittest
 
 from cluster import MIB, PREFIX_BYTES, TIMEOUT_SECONDS, ClusterTest, contents, wait_for
@@ -117,6 +119,27 @@ class FaultsTest(ClusterTest):
         self.assertEqual(1, paused.returncode)
         wait_for(lambda: cluster.count_objects() == 1, 'the object without a name to be collected')
         self.assertEqual(b'old', cluster.must('get', 'file', '-'))
+
+    def test_a_lost_group_is_not_created_anew(self):
+        cluster = self.start_cluster(5)
+        cluster.must('put', 'file', '-', data=b'kept')
+        # These servers have all replicas of the names.
+        cluster.stop(1, 2, 3)
+        for number in 1, 2, 3:
+            shutil.rmtree(cluster.state(number))
+            shutil.rmtree(cluster.bulk(number))
+        (cluster.state(2) / 'lost+found').mkdir(parents=True)
+        for number in 1, 2, 3:
+            result = subprocess.run(cluster.server_command(number), capture_output=True, timeout=TIMEOUT_SECONDS)
+            self.assertEqual(1, result.returncode)
+            self.assertRegex(result.stderr, b'holds no file store.*--incarnation.*restore')
+        self.assertFalse(cluster.state(1).exists())
+
+        # Once the directories are in use, a start without flags creates nothing either.
+        for cluster.flags in ['--join'], []:
+            cluster.start(1, 2, 3)
+            self.assertEqual([{}] * 3, [cluster.metric(number, 'applied_index') for number in (1, 2, 3)])
+            cluster.stop(1, 2, 3)
 
     def test_a_full_disk_refuses_puts_and_loses_nothing(self):
         cluster = self.start_cluster(3)

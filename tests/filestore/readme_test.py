@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -76,6 +77,10 @@ class ReadmeTest(ClusterTest):
         launcher.terminate()
         self.assert_stops(launcher, servers)
         self.assertEqual(['1', '2', '3', '4'], sorted(os.listdir(self.scratch / 'my bulk')))
+
+        for number in '1234':
+            shutil.rmtree(self.scratch / 'my state' / number)
+        self.assertIn('holds no file store', self.shell(f"./run filestore '--data=my state' --port={self.port}").stderr)
 
     def test_the_launcher_reports_a_port_that_is_taken(self):
         with socket.create_server((HOST, self.port + 2)):

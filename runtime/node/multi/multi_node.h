@@ -63,8 +63,8 @@ class MultiNode final {
 
   // Creates this process's replica of a new group whose voters are the processes `founders`, which include this one.
   // Each of them must make the same call, and the group serves requests once all have been up at the same time.
-  // Repeating the call succeeds while that replica works. It fails once the replica has failed, moved or been rebuilt,
-  // so a program that creates its groups at every start skips those for which HasHosted is true.
+  // Repeating the call succeeds while that replica works. It fails once the replica has failed, moved or been rebuilt;
+  // HasHosted is then true. Do not call it at every start: on emptied disks, it replaces a lost group by an empty one.
   absl::Status CreateGroup(GroupId group, const std::string& kind, const std::vector<NodeId>& founders,
                            int64_t timeout_micros = kDefaultTimeoutMicros);
   // Returns true if this process has a replica of `group`, has had one, or has destroyed the group.
