@@ -290,6 +290,21 @@ TEST(EtcdFilesTest, TheLogYieldsTheEntriesAfterAnIndex) {
   EXPECT_EQ(EtcdLog::FirstIndexOf("0.tmp"), std::nullopt);
 }
 
+TEST(EtcdFilesTest, DamageBeforeLaterRecordsIsNoTornWrite) {
+  uint32_t crc = 0;
+  const std::string before = Record(4, "", crc);
+  const std::string middle = EntryRecord(1, std::string(3000, 'a'), crc);
+  const std::string after = EntryRecord(2, "b", crc) + std::string(1000, '\0');
+  const std::string no_length = std::string(8, '\0') + middle.substr(8);
+  const std::string long_length = std::string(middle).replace(4, 1, "\1");
+  const std::string blank_sector = std::string(middle).replace(1000, 1100, 1100, '\0');
+  for (const std::string& damaged : {no_length, long_length, blank_sector}) {
+    EXPECT_TRUE(EtcdLog(0).Take("one", before + damaged, true).ok());
+    EXPECT_NE(EtcdLog(0).Take("one", before + damaged + after, true).message().find("has later records"),
+              std::string::npos);
+  }
+}
+
 std::string SnapshotRecord(uint64_t index, uint64_t term, uint32_t& crc) {
   proto::EtcdSnapshotMarker snapshot;
   snapshot.set_index(index);

@@ -31,6 +31,23 @@ bool IsTorn(std::string_view bytes, size_t offset) {
   return false;
 }
 
+// Returns true if a whole entry or hard state begins in `bytes`, which start at the boundary of a record's words.
+bool HoldsRecord(std::string_view bytes) {
+  // A value may look like many records, so the bytes that are parsed have a bound.
+  uint64_t budget = 4 * bytes.size();
+  for (; bytes.size() > kLengthBytes; bytes.remove_prefix(kLengthBytes)) {
+    const uint64_t size = LoadLittle<uint64_t>(bytes.data()) & 0xffffffffffffff;
+    if (size == 0 || size > std::min({bytes.size() - kLengthBytes, kRecordBytesMax, budget})) continue;
+    budget -= size;
+    proto::EtcdLogRecord record;
+    if (record.ParseFromArray(bytes.data() + kLengthBytes, static_cast<int>(size)) && !record.data().empty() &&
+        (record.type() == kEntryType || record.type() == kStateType)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 std::optional<uint64_t> EtcdLog::FirstIndexOf(std::string_view name) {
@@ -44,22 +61,26 @@ std::optional<uint64_t> EtcdLog::FirstIndexOf(std::string_view name) {
 absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool is_last) {
   for (size_t at = 0; bytes.size() - at >= kLengthBytes;) {
     const auto length = LoadLittle<uint64_t>(bytes.data() + at);
-    if (length == 0) break;  // The rest of the file is preallocated space.
     const uint64_t size = length & 0xffffffffffffff;
     const uint64_t padding = length >> 63 == 0 ? 0 : length >> 56 & 7;
     const std::string_view rest = bytes.substr(at + kLengthBytes);
     const auto damaged = [&](const std::string& what) {
       return absl::DataLossError(absl::StrCat(std::string(name), ", offset ", at, ": ", what));
     };
+    const auto end_here = [&] {
+      if (!HoldsRecord(rest)) return absl::OkStatus();
+      return damaged("the log breaks off, but has later records: import another member");
+    };
+    if (length == 0) return end_here();  // The rest of the file is preallocated space.
     if (size > rest.size() || padding > rest.size() - size) {
-      if (is_last) break;
+      if (is_last) return end_here();
       return damaged("a record extends past the end of the file");
     }
     proto::EtcdLogRecord record;
     const bool is_one = size <= kRecordBytesMax && record.ParseFromArray(rest.data(), static_cast<int>(size));
     const uint32_t crc = record.type() == kCrcType ? record.crc() : ExtendCrc32c(crc_, record.data());
     if (!is_one || crc != record.crc()) {
-      if (is_last && IsTorn(rest.substr(0, size + padding), at + kLengthBytes)) break;
+      if (is_last && IsTorn(rest.substr(0, size + padding), at + kLengthBytes)) return end_here();
       return damaged("a record is corrupt");
     }
     if (record.type() == kCrcType && crc_ != 0 && crc != crc_) {
@@ -86,6 +107,7 @@ absl::Status EtcdLog::TakeRecord(const proto::EtcdLogRecord& record) {
 absl::Status EtcdLog::TakeSnapshot(const proto::EtcdLogRecord& record) {
   proto::EtcdSnapshotMarker snapshot;
   if (!snapshot.ParseFromString(record.data())) return absl::DataLossError("the snapshot marker cannot be parsed");
+  highest_index_ = std::max(highest_index_, snapshot.index());
   if (snapshot.index() <= after_) {
     // The collected entries have higher indexes than the snapshot, and terms never decrease as the index grows. If
     // their first term is older than the snapshot's, they are therefore stale and must be dropped.
@@ -102,6 +124,7 @@ absl::Status EtcdLog::TakeSnapshot(const proto::EtcdLogRecord& record) {
 absl::Status EtcdLog::TakeEntry(const proto::EtcdLogRecord& record) {
   proto::EtcdEntry entry;
   if (!entry.ParseFromString(record.data())) return absl::DataLossError("the entry cannot be parsed");
+  highest_index_ = std::max(highest_index_, entry.index());
   if (entry.index() <= after_) {
     // etcd has already applied this log index to its database, so skip the entry. Also drop the entries read so far:
     // they have higher indexes, so Raft truncated them when it appended this one.

@@ -38,6 +38,8 @@ class EtcdLog {
   const std::vector<proto::EtcdEntry>& entries() const { return entries_; }
   // Returns the highest commit index that the files read so far record.
   uint64_t commit_index() const { return commit_index_; }
+  // Returns the highest index of any entry or snapshot in those files.
+  uint64_t highest_index() const { return highest_index_; }
 
  private:
   absl::Status TakeRecord(const proto::EtcdLogRecord& record);
@@ -46,6 +48,7 @@ class EtcdLog {
 
   const uint64_t after_;
   uint64_t commit_index_ = after_;
+  uint64_t highest_index_ = 0;
   std::vector<proto::EtcdEntry> entries_;
   uint32_t crc_ = 0;
 };
