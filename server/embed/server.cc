@@ -1,6 +1,5 @@
 #include "server/embed/server.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -19,15 +18,6 @@ namespace lockstep::kv {
 using internal::ServerLoop;
 
 namespace {
-
-// Returns a bump that exceeds the number of writes since the backup. All members must choose the same one. A sole
-// member also adds the time in microseconds, so that it overtakes an earlier restore of the same backup too.
-int64_t DefaultBump(const runtime::Settings& settings, int64_t wall_millis) {
-  constexpr int64_t kBump = 1'000'000'000'000;
-  constexpr int64_t kYear2025Millis = 1'735'689'600'000;
-  if (settings.initial_cluster.size() > 1) return kBump;
-  return kBump + std::max<int64_t>(0, wall_millis - kYear2025Millis) * 1000;
-}
 
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenSimulatedBackup(const std::string& path,
                                                                              bool skip_hash_check,
@@ -73,17 +63,8 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
     std::optional<runtime::PosixEnvironment> posix;
     runtime::MemberEnvironment& env =
         simulator != nullptr ? simulator->PrepareMember() : posix.emplace(*(*loop)->real(), log);
-    runtime::RestoreOptions chosen = restore;
-    const bool chooses_bump = restore.bump_revision <= 0 && !restore.keep_revision;
-    if (chooses_bump) chosen.bump_revision = DefaultBump(*settings, env.clock().ReadWallMillis());
     const auto open = simulator != nullptr ? OpenSimulatedBackup : runtime::OpenBackup;
-    status = runtime::RestoreBackup(env, backup_path, open, *settings, log, chosen);
-    if (!status.ok() || !chooses_bump) return;
-    log.Warn(
-        "the restore has raised the revision and compacted the history. Fencing tokens still go back if the replaced "
-        "cluster got further ahead of the backup, as it may after an earlier restore; then restore again with a larger "
-        "RestoreOptions::bump_revision",
-        {{"bump-revision", std::to_string(chosen.bump_revision)}});
+    status = runtime::RestoreBackup(env, backup_path, open, *settings, log, restore);
   });
   if (!thread.ok()) return thread.status();
   thread->Join();

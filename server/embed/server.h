@@ -44,9 +44,8 @@ class Server {
   // Prepares the unused directory `options.data_dir` from a backup file of Lockstep or etcd, as a member of a new
   // cluster. Restore the same file on every member of `options.initial_cluster`, and then start them.
   //
-  // Unless `restore` sets `bump_revision` or `keep_revision`, the revision grows by at least 10^12 and the history is
-  // compacted, so that fencing tokens exceed those that the old cluster issued after the backup. If several members
-  // are restored for a second time, set `bump_revision` above the last revision of the cluster that they replace.
+  // Unless `restore` sets `bump_revision` or `keep_revision`, the revision rises to the Unix time in microseconds and
+  // the history is compacted, so that fencing tokens exceed those of the old cluster and of earlier recoveries.
   static absl::Status Restore(const std::string& backup_path, const ServerOptions& options,
                               const RestoreOptions& restore = {});
 

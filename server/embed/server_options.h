@@ -107,8 +107,8 @@ struct ServerOptions {
   // ---- Recovery.
 
   // If true, this member continues alone with its data, as a new cluster. Use it only after a majority has been lost
-  // for good: writes that this member had not received are lost. It takes effect once, and then again only after a
-  // start without it.
+  // for good: writes that this member had not received are lost, so the revision is raised and the history compacted.
+  // While the option stays set, the cluster stays too, but an only voter raises and compacts at each start.
   bool force_new_cluster = false;
 };
 

@@ -36,7 +36,8 @@ constexpr auto kFlags = std::to_array<Flag>({
      "has, and has lost its disk, acknowledged writes may be lost without any error."},
     {"force-new-cluster", kSwitch, "false",
      "Start a new single-member cluster from this member's data, after a majority is permanently lost. Writes that "
-     "only the lost members had are lost. It is then ignored until after a start without it."},
+     "only the lost members had are lost, so the revision is raised and the history compacted. While the flag stays, "
+     "the cluster stays too, but an only voter raises and compacts at each start."},
     {"heartbeat-interval", kNumber, "100",
      "Milliseconds between a leader's heartbeats. The default shrinks to a fifth of --election-timeout, but not below "
      "50."},
@@ -204,10 +205,13 @@ constexpr auto kFlags = std::to_array<Flag>({
      "Rotate at maxsize MB. Delete rotated files that are older than maxage days, and all but the newest maxbackups; 0 "
      "disables either limit."},
     {"bump-revision", kNumber, "0",
-     "Restore only: add this number to the revision, so that clients never see it decrease. Requires "
-     "--mark-compacted."},
+     "Restore only: add exactly this number to the revision, instead of raising it to the Unix time in microseconds. "
+     "Requires --mark-compacted."},
     {"mark-compacted", kSwitch, "false",
      "Restore only: compact at the bumped revision, so that watches from the old cluster fail and clients list again."},
+    {"keep-revision", kSwitch, "false",
+     "Restore only: keep the backup's revision and history. Revisions and fencing tokens that were issued after the "
+     "backup are issued again."},
     {"skip-hash-check", kSwitch, "false",
      "Restore only: accept a backup without a valid SHA-256, such as a database copied from etcd's data directory, "
      "and a ZooKeeper log with gaps or damaged records."},

@@ -10,8 +10,9 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr const char* kRestoreFlags[] = {"bump-revision",          "mark-compacted",   "skip-hash-check",
-                                         "zookeeper-data-log-dir", "zookeeper-config", "dry-run"};
+constexpr const char* kRestoreFlags[] = {"bump-revision",   "mark-compacted",         "keep-revision",
+                                         "skip-hash-check", "zookeeper-data-log-dir", "zookeeper-config",
+                                         "dry-run"};
 
 // Returns the table's entry for an argument such as "--name" or "-name=value", or null.
 const Flag* FlagInArgument(std::string_view argument) {
@@ -87,8 +88,11 @@ absl::StatusOr<RestoreOptions> OptionsOf(const FlagValues& flags) {
         "--bump-revision and --mark-compacted go together: the bump makes revisions grow, and the compaction tells "
         "watchers that they have missed events. Give both, with a bump above 0, or neither");
   }
+  if (bump > 0 && flags.Switch("keep-revision")) {
+    return absl::InvalidArgumentError("--keep-revision contradicts --bump-revision: give at most one of them");
+  }
   return RestoreOptions{static_cast<int64_t>(bump), flags.Switch("skip-hash-check"),
-                        flags.Text("zookeeper-data-log-dir")};
+                        flags.Text("zookeeper-data-log-dir"), flags.Switch("keep-revision")};
 }
 
 }  // namespace

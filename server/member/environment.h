@@ -28,6 +28,7 @@
 
 namespace lockstep::kvsm {
 class DiskDatabase;
+class Machine;
 }  // namespace lockstep::kvsm
 
 namespace lockstep::runtime {
@@ -38,7 +39,9 @@ class NodeObserver;
 class Recorder;
 class SeldomLines;
 class StateMachine;
+struct Command;
 struct GroupOptions;
+struct LogIdentity;
 
 // A DirectoryLock keeps other processes out of a directory until the lock is destroyed.
 class DirectoryLock {
@@ -181,6 +184,11 @@ class MemberEnvironment {
   // Group::Open and of Group::Start.
   virtual absl::StatusOr<std::unique_ptr<RunningNode>> StartNode(const Settings& settings, const GroupOptions& options,
                                                                  const NodeParts& parts) = 0;
+  // A forced start does a leader's work without a node (forced_revision.h). It reports that `node` is about to take a
+  // new term and commit its log, and each command that it is about to apply to `state`.
+  virtual void OnOfflineElection(const LogIdentity& /*node*/) {}
+  virtual void OnOfflineCommand(const LogIdentity& /*node*/, const std::shared_ptr<kvsm::Machine>& /*state*/,
+                                const Command& /*command*/) {}
 };
 
 }  // namespace lockstep::runtime

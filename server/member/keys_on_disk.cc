@@ -52,6 +52,15 @@ absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(MemberEnvironment& 
   return env.OpenEngine(std::move(options));
 }
 
+absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenScratchKeys(MemberEnvironment& env, const Settings& settings,
+                                                                    const LogLines& log) {
+  if (!settings.keeps_on_disk) return nullptr;
+  if (absl::Status status = RemoveRetiredKeys(env, settings); !status.ok()) return status;
+  kvsm::DiskOptions options = MakeOptions(env, settings, log);
+  options.folder = settings.data_dir + kRetiredKeysDirectory;
+  return env.OpenEngine(std::move(options));
+}
+
 std::string KeysDirectory(const Settings& settings) { return settings.data_dir + kKeysDirectory; }
 
 absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, const LogLines& log) {

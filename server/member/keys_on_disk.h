@@ -23,6 +23,11 @@ namespace lockstep::runtime {
 absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(MemberEnvironment& env, const Settings& settings,
                                                              const LogLines& log);
 
+// Opens an empty, temporary database, or returns null if `settings` select the memory engine. RemoveRetiredKeys removes
+// it.
+absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenScratchKeys(MemberEnvironment& env, const Settings& settings,
+                                                                    const LogLines& log);
+
 std::string KeysDirectory(const Settings& settings);
 // Returns true if the database in `keys/` holds state machine data. The data is not modified.
 absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, const LogLines& log);

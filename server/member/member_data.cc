@@ -8,6 +8,7 @@
 #include "runtime/group/data_directory.h"
 #include "runtime/remedy.h"
 #include "runtime/storage/stamp/stamp.h"
+#include "server/member/forced_revision.h"
 #include "server/member/join.h"
 #include "server/member/keys_on_disk.h"
 #include "server/member/member_stamps.h"
@@ -187,17 +188,34 @@ absl::Status MemberData::LoadIdentity() {
   // The database in `keys/` contains the old cluster's identity, so it cannot be reused after --force-new-cluster.
   // Its state is saved as a Raft snapshot, and `keys/` is then removed.
   const bool changes_cluster = (settings_.forces_new_cluster && !record_.was_forced) || record_.next_cluster_id != 0;
+  // A flag that has stayed does not change the cluster again. But these files may be an older copy, which only another
+  // voter would refuse or bring up to date.
+  const LogIdentity identity{record_.cluster_id, 0, record_.self};
+  const bool is_repeated = settings_.forces_new_cluster && !changes_cluster;
+  const auto raises_again = is_repeated ? IsStoredAsOnlyVoter(env_, settings_, identity) : false;
+  if (!raises_again.ok()) return raises_again.status();
+  const bool replaces_keys = changes_cluster || *raises_again;
   const auto has_keys = env_.Exists(KeysDirectory(settings_));
   if (!has_keys.ok()) return has_keys.status();
-  if (*has_keys && (changes_cluster || !settings_.keeps_on_disk)) {
+  if (*has_keys && (replaces_keys || !settings_.keeps_on_disk)) {
     // Save a snapshot only if the Raft node has ever voted or stored entries. If it has not, CheckKeysHaveNode has
     // verified that `keys/` is empty, and `member/` may not exist yet.
     const auto node = FindUsedNode(env_, settings_);
     absl::Status status =
         node.ok() && node->has_value() ? SaveKeysAsSnapshot(env_, settings_, record_, log_) : node.status();
-    if (status.ok() && changes_cluster) status = RemoveKeys(env_, settings_);
+    if (status.ok() && replaces_keys) status = RemoveKeys(env_, settings_);
     if (!status.ok()) return status;
-    has_saved_keys_ = !changes_cluster;
+    has_saved_keys_ = !replaces_keys;
+  }
+  if (*raises_again) {
+    const absl::Status status = RaiseStoredRevision(env_, settings_, identity, log_);
+    if (absl::IsResourceExhausted(status)) {
+      return absl::ResourceExhaustedError(
+          absl::StrCat(status.message(),
+                       ". --force-new-cluster needs space at each start of an only voter: free some, or remove the "
+                       "flag if these files are not an older copy"));
+    }
+    if (!status.ok()) return status;
   }
   return ForceNewCluster(env_, settings_, log_, /*has_started=*/true, record_);
 }

@@ -13,6 +13,7 @@
 #include "kvsm/members.h"
 #include "runtime/group/new_cluster.h"
 #include "runtime/group/offline_files.h"
+#include "server/member/forced_revision.h"
 #include "server/member/former_sessions.h"
 
 namespace lockstep::runtime {
@@ -35,6 +36,7 @@ class NodeDirectory {
     files_ = *std::move(files);
     return absl::OkStatus();
   }
+  void Close() { lock_ = nullptr; }
   absl::StatusOr<ClusterId> cluster() { return FindCluster(*files_); }
 
   // Converts the Raft node's files for the new single-member cluster, and returns the position of the last log entry
@@ -79,8 +81,11 @@ class NodeDirectory {
   std::unique_ptr<Files> files_;
 };
 
-// Updates the member file after the node's files have been converted to the new cluster.
-absl::Status Adopt(MemberEnvironment& env, const Settings& settings, MemberRecord& record) {
+// Raises the revision and updates the member file, after the node's files have been converted to the new cluster. Until
+// the member file is written, every start comes here again, with or without the flag.
+absl::Status Adopt(MemberEnvironment& env, const Settings& settings, const LogLines& log, MemberRecord& record) {
+  const LogIdentity node{record.next_cluster_id, 0, record.self};
+  if (absl::Status status = RaiseStoredRevision(env, settings, node, log); !status.ok()) return status;
   record.cluster_id = record.next_cluster_id;
   record.next_cluster_id = 0;
   record.was_forced = settings.forces_new_cluster;
@@ -145,7 +150,10 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
   if (record.next_cluster_id != 0) {
     const auto found = directory.cluster();
     if (!found.ok()) return found.status();
-    if (*found == record.next_cluster_id) return Adopt(env, settings, record);
+    if (*found == record.next_cluster_id) {
+      directory.Close();
+      return Adopt(env, settings, log, record);
+    }
     if (!is_asked) {
       record.next_cluster_id = 0;
       return WriteMemberFile(env, settings.data_dir, record);
@@ -165,7 +173,8 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
        {"former-members", others},
        {"last-index", absl::StrCat(last->index)},
        {"last-term", absl::StrCat(last->term)}});
-  return Adopt(env, settings, record);
+  directory.Close();
+  return Adopt(env, settings, log, record);
 }
 
 }  // namespace lockstep::runtime

@@ -1,8 +1,8 @@
 // Implements --force-new-cluster: after a majority is permanently lost, this member continues alone with its data.
 //
 // The operation runs once. member.json records that it has begun, so that the next start resumes it after a crash, and
-// that it has finished, so that a flag left on the command line cannot split the cluster. A start that ignores the
-// flag still ends ZooKeeper's sessions (session_ending.h).
+// that it has finished, so that a flag left on the command line cannot split the cluster. An only voter still raises
+// its revision (forced_revision.h) and ends ZooKeeper's sessions (session_ending.h) at each start with the flag.
 #ifndef LOCKSTEP_SERVER_MEMBER_SURVIVOR_H_
 #define LOCKSTEP_SERVER_MEMBER_SURVIVOR_H_
 

@@ -39,6 +39,15 @@ class ForcedRestarts {
     std::map<Term, Index> first_committed;  // Maps each term to the lowest index known to be committed with that term.
     bool is_abandoned = false;
   };
+  // Maps the first index of each term in a log's uncommitted end to that term.
+  using Terms = std::map<Index, Term>;
+  struct Tail {
+    Terms terms;
+    Index last_index = 0;
+  };
+  static Tail TailOf(const State& state);
+
+  std::map<size_t, Tail> tails_;  // The key is a member's index in the incident.
   std::map<uint64_t, Cluster> clusters_;
   std::map<size_t, uint64_t> cluster_of_;  // Maps a member's index in the incident to its cluster id.
 };

@@ -84,7 +84,7 @@ stop_member 1
 rm -rf "$folder/m1"
 restore() {
   "$lockstepd" restore "$1" --name=m1 --data-dir="$folder/m1" --initial-advertise-peer-urls="${peer_url[1]}" \
-    --initial-cluster-token=test 2>&1
+    --initial-cluster-token=test --keep-revision 2>&1
 }
 expect 'a backup of etcd is restored' '"msg":"restored"' restore "$folder/etcds"
 start_restored "$lockstepd"
@@ -115,6 +115,10 @@ unset "member_pid[1]"
 command="$(sed -nE "s/.*run 'lockstepd (restore [^']*)'.*/\1/p" "$folder/m1.log")"
 [[ -n $command ]] || fail "no command is named: $(cat "$folder/m1.log")"
 read -ra arguments <<<"$command"
+cp -a "$folder/m1" "$folder/cut"
+truncate -s 512 "$folder"/cut/member/wal/*.wal
+expect 'a WAL that ends before the database is refused' 'the entries end at' \
+  "$lockstepd" restore "$folder/cut" --data-dir="$folder/cut.lockstep"
 expect 'the command that is named imports them' '"msg":"restored"' "$lockstepd" "${arguments[@]}"
 rm -rf "$folder/m1"
 mv "$folder/m1.lockstep" "$folder/m1"

@@ -110,7 +110,7 @@ await 'all members agree' 1 bash -c "etcdctl --endpoints=$ENDPOINTS endpoint has
 # ---- A backup; pages.
 expect 'a snapshot is saved' 'Snapshot saved' etcdctl --endpoints="${client_url[1]}" snapshot save "$folder/backup"
 expect 'it is restored' '"msg":"restored"' "$lockstepd" restore "$folder/backup" --data-dir="$folder/restored/m1" --name=m1 \
-  --initial-advertise-peer-urls="${peer_url[1]}" --initial-cluster-token=restored
+  --initial-advertise-peer-urls="${peer_url[1]}" --initial-cluster-token=restored --keep-revision
 expect 'a damaged one is not' 'the backup is incomplete or damaged' "$lockstepd" restore "$folder/m1.log" --data-dir="$folder/none"
 revision="$(ctl get none -w json | grep -o '"revision":[0-9]*')"
 expect 'health' '{"health":"true"' curl -s "${client_url[1]}/health"

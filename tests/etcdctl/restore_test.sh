@@ -170,6 +170,7 @@ flags() {
 
   expect 'a bump needs --mark-compacted' 'go together' restore 1 "$backup" --bump-revision=5
   expect 'and the reverse' 'go together' restore 1 "$backup" --mark-compacted
+  expect 'a bump is not kept' contradicts restore 1 "$backup" --bump-revision=5 --mark-compacted --keep-revision
   expect 'a bump cannot overflow' 'above the limit' restore 1 "$backup" --bump-revision=9223372036854775807 --mark-compacted
   expect 'a server takes no bump' "flag of 'lockstepd restore" "$lockstepd" --bump-revision=5 --data-dir="$directory"
   expect 'one path is needed' 'exactly one path' "$lockstepd" restore --data-dir="$directory"
@@ -251,11 +252,11 @@ memory_cap() {
   start_cluster "$lockstepd" "$top/memory" 1 --storage-engine=disk --cache-bytes=16777216
   stop_member 1
   python3 "$here/large_backup.py" "$top/large" 8000 16000
-  (ulimit -d $((112 * 1024)) && restore_ok 1 "$top/large")
+  (ulimit -d $((112 * 1024)) && restore_ok 1 "$top/large" --keep-revision)
   start 1
   etcdctl --endpoints="${client_url[1]}" --command-timeout=5m snapshot save "$top/large" >/dev/null 2>&1
   stop_member 1
-  (ulimit -d $((112 * 1024)) && restore_ok 1 "$top/large" --bump-revision=1 --mark-compacted)
+  (ulimit -d $((112 * 1024)) && restore_ok 1 "$top/large")
   rm "$top/large"
   start 1
   expect 'all keys are there' '"count":8000' ctl 1 get '' --prefix --keys-only --limit=1 -w json

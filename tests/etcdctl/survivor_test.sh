@@ -46,8 +46,7 @@ rm -rf "$folder/m1" "$folder/m2"
 start_member "$left"
 retry alone endpoint status >/dev/null 2>&1 || fail 'the member that is left does not answer'
 
-expect 'it saves a backup without a quorum' 'Snapshot saved' "$(alone snapshot save "$folder/alone" 2>&1)"
-expect 'at the revision of its log' '"revision":3,' "$(etcdctl snapshot status "$folder/alone" -w json)"
+expect 'it refuses a backup' 'with --force-new-cluster' "$(alone snapshot save "$folder/alone" 2>&1 || true)"
 
 # ---- The surviving member continues as a single-member cluster, with all of its data.
 stop_member "$left" KILL
@@ -87,7 +86,7 @@ start_member "$left" --force-new-cluster
 await_ready "$left"
 alone del --prefix large >/dev/null
 
-# ---- If --force-new-cluster stays on the command line, it has no further effect.
+# ---- If --force-new-cluster stays on the command line, the cluster stays the same.
 cluster_id() { alone endpoint status -w json | grep -o '"cluster_id":[0-9]*'; }
 before="$(cluster_id)"
 stop_member "$left" KILL

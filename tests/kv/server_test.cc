@@ -122,7 +122,7 @@ TEST(ServerTest, FencingTokensGrowAcrossRestoresOrTheLogWarns) {
       restore({});
       EXPECT_GT(Must(server->client().Lock("lock")).fencing_token(), token);
     }
-    EXPECT_THAT(std::exchange(log, ""), HasSubstr("has raised the revision"));
+    EXPECT_EQ(log, "");
     restore({.keep_revision = true});
     EXPECT_EQ(Must(server->client().Get("key")).revision, saved);
     EXPECT_THAT(log, HasSubstr("fencing tokens go back"));

@@ -88,18 +88,20 @@ class DiskSpaceTest(MemberTest):
     def test_the_log_meets_the_full_disk(self):
         self.check_full_disk('memory', [])
 
-    def test_the_forced_flag_can_stay_and_go_on_a_full_disk(self):
+    def test_the_forced_flag_can_go_on_a_full_disk(self):
         disk = self.mount('disk', 400)
         member = self.member('memory', parent=disk)
         self.start_on(disk, [member])
         member.fill(100)
-        for flags, is_full in (['--force-new-cluster'], False), (['--force-new-cluster'], True), ([], True):
-            member.stop()
-            if is_full:
-                self.fill_disk(disk)
-            member.flags = flags
-            member.start()
-            wait_for(lambda: member.count() == 100, 'the keys')
+        member.stop()
+        member.flags = ['--force-new-cluster']
+        member.start().stop()
+        self.fill_disk(disk)
+        self.assertFalse(member.try_start())
+        self.assertIn('or remove the flag', member.log())
+        member.flags = []
+        member.start()
+        wait_for(lambda: member.count() == 100, 'the keys')
 
     def test_zookeeper_clients_meet_the_full_disk(self):
         disk = self.mount('disk', 400)

@@ -107,23 +107,6 @@ class RecoveryTest(MemberTest):
         self.start_all(members).fill(1, 'new')
         self.assert_serve(members, 16)
 
-    def test_a_backup_without_a_majority_has_all_that_its_member_has(self):
-        members = self.cluster()
-        self.assert_serve(members, 10)
-        members[2].kill()
-        for index, (survivor, other) in enumerate([members[:2], members[1::-1]] * 2):
-            other.kill()
-            if index >= 2:
-                survivor.kill()
-                survivor.launch()
-            wait_for(lambda: 'header' in survivor.call('maintenance/status'), 'the survivor to answer')
-            self.assertEqual(etcdctl(survivor, 'snapshot', 'save', self.scratch / 'backup').returncode, 0)
-            self.assertIn('saving a backup without a quorum', survivor.log())
-            restored = self.member('memory', 4 + index)
-            self.restore(restored, restored.directory)
-            self.assert_serve([restored.start()], 10)
-            self.assert_serve([other.start(), survivor], 10)
-
     def test_a_failed_snapshot_fails_the_defragmentation_and_the_health_check(self):
         member = self.member('memory').start()
         member.fill(10)

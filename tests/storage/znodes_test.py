@@ -153,10 +153,10 @@ class ZnodesTest(MemberTest):
                             *flags], check=True, capture_output=True)
             connect(member.start()).close()
 
-        restore()
+        restore('--keep-revision')
         self.assert_has_ended(member, handshake, zxid=seen)
         self.assertIsNone(try_connect(member, zxid=seen))
-        restore('--bump-revision=1000', '--mark-compacted')
+        restore()
         self.assert_has_ended(member, handshake, zxid=seen)
         with connect(member, zxid=seen) as session:
             self.assertEqual(tree(session), persistent(expected))

@@ -41,7 +41,7 @@ class ExportTest(unittest.TestCase):
                                  ["acceptedEpoch", "currentEpoch", f"snapshot.{zxid:x}", "version-2"])
                 member.kill()
                 shutil.rmtree(member.data)
-                status, output = restore(member, data, f"--zookeeper-data-log-dir={data}")
+                status, output = restore(member, data, f"--zookeeper-data-log-dir={data}", "--skip-hash-check")
                 self.assertEqual(status, 0, output)
                 cluster.start_all()
                 with ensemble.kazoo(cluster.hosts()) as client:

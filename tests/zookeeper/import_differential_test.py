@@ -132,7 +132,10 @@ def serve_import(image):
     """Returns the import's output, and the nodes and sessions that it serves before anything has expired."""
     for _ in range(5):
         with ensemble.lockstep(["memory"], {"zookeeper-skip-acl": "true"}, start=False) as cluster:
-            status, output = restore(cluster.members[0], image / "data", f"--zookeeper-data-log-dir={image}/log")
+            arguments = [image / "data", f"--zookeeper-data-log-dir={image}/log"]
+            status, output = restore(cluster.members[0], *arguments)
+            if "accept the loss" in output:
+                status, output = restore(cluster.members[0], *arguments, "--skip-hash-check", "--keep-revision")
             assert status == 0, output
             cluster.start_all()
             sessions = re.findall(r"0x\w+\t\d+ms", four_letter_word(cluster.addresses[0], "dump"))

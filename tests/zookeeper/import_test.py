@@ -54,11 +54,24 @@ class ImportTest(unittest.TestCase):
                 status, output = restore(cluster.members[0], *arguments)
                 self.assertEqual(status, 0, output)
                 self.assertIn("the sessions cannot be resumed", output)
-                self.assertIn("--bump-revision", output)
                 cluster.start_all()
                 with ensemble.open_session(cluster.addresses[0], session=int(session),
                                            password=bytes.fromhex(password)) as resumed:
                     self.assertEqual(resumed.handshake.session, 0)
+
+    def test_a_gap_fails_the_import_unless_it_is_accepted(self):
+        with ensemble.lockstep(["memory"], start=False) as cluster:
+            member = cluster.members[0]
+            lost = shutil.ignore_patterns("log.10000005d", "snapshot.200000002")
+            files = shutil.copytree(DATA / "ensemble", cluster.directory / "zookeeper", ignore=lost)
+            arguments = [files / "data", f"--zookeeper-data-log-dir={files}/log"]
+            self.assertIn("needs --skip-hash-check", restore(member, *arguments, "--dry-run")[1])
+            status, output = restore(member, *arguments)
+            self.assertNotEqual(status, 0, output)
+            self.assertRegex(output, "(?s)are missing.*accept the loss with --skip-hash-check")
+            status, output = restore(member, *arguments, "--skip-hash-check")
+            self.assertEqual(status, 0, output)
+            self.assertGreater(int(output.split('"revision":"')[1].split('"')[0]), 10**15)
 
     def test_a_dry_run_reports_what_the_import_reports(self):
         with ensemble.lockstep(["memory"], start=False) as cluster:
@@ -86,7 +99,8 @@ class ImportTest(unittest.TestCase):
             data = cluster.directory / "zookeeper"
             (data / "snapshot.fff1").mkdir(parents=True)
             (data / "snapshot.fff2").symlink_to("gone")
-            status, output = restore(cluster.members[0], data, f"--zookeeper-data-log-dir={DATA}/standalone/data")
+            status, output = restore(cluster.members[0], data, f"--zookeeper-data-log-dir={DATA}/standalone/data",
+                                     "--skip-hash-check")
             self.assertEqual(status, 0, output)
             self.assertRegex(output, "(?s)snapshot.fff2.*snapshot.fff1.*the whole log was replayed")
 

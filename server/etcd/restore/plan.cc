@@ -16,6 +16,8 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr int kFormat = 1;
+// A plan with `recovery_millis` has this format, because earlier releases would install it without a raise.
+constexpr int kFormatWithRaise = 2;
 
 std::string ChecksumLine(std::string_view text) { return absl::StrFormat("crc32c %08x\n", Crc32c(text)); }
 
@@ -46,14 +48,15 @@ std::string EncodePlan(const RestorePlan& plan) {
   for (const RestoredMember& member : plan.members) {
     members.push_back({{"name", member.name}, {"peer_urls", member.peer_urls}});
   }
-  const Json json = {{"format", kFormat},
-                     {"members", members},
-                     {"token", plan.token},
-                     {"self", plan.self.number},
-                     {"digest", plan.digest},
-                     {"revision", plan.revision},
-                     {"bump_revision", plan.bump_revision},
-                     {"founding", ToText(plan.founding)}};
+  Json json = {{"format", plan.recovery_millis != 0 ? kFormatWithRaise : kFormat},
+               {"members", members},
+               {"token", plan.token},
+               {"self", plan.self.number},
+               {"digest", plan.digest},
+               {"revision", plan.revision},
+               {"bump_revision", plan.bump_revision},
+               {"founding", ToText(plan.founding)}};
+  if (plan.recovery_millis != 0) json["recovery_millis"] = plan.recovery_millis;
   const std::string text = json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
   return text + ChecksumLine(text);
 }
@@ -63,7 +66,8 @@ absl::StatusOr<RestorePlan> DecodePlan(std::string_view text) {
   if (text.substr(body.size()) != ChecksumLine(body)) return absl::DataLossError("the checksum does not match");
   try {
     const Json json = Json::parse(body);
-    if (json.at("format") != kFormat) return absl::DataLossError("another version of lockstepd wrote it");
+    const bool raises = json.at("format") == kFormatWithRaise;
+    if (!raises && json.at("format") != kFormat) return absl::DataLossError("another version of lockstepd wrote it");
     RestorePlan plan;
     for (const Json& member : json.at("members")) {
       plan.members.push_back(
@@ -74,6 +78,7 @@ absl::StatusOr<RestorePlan> DecodePlan(std::string_view text) {
     plan.digest = json.at("digest").get<std::string>();
     plan.revision = json.at("revision").get<int64_t>();
     plan.bump_revision = json.at("bump_revision").get<int64_t>();
+    if (raises) plan.recovery_millis = json.at("recovery_millis").get<int64_t>();
     auto founding = ParseFoundingRecord(json.at("founding").get<std::string>());
     if (!founding.ok()) return absl::DataLossError(founding.status().message());
     plan.founding = *std::move(founding);

@@ -29,10 +29,13 @@ struct RestorePlan {
 
   // Holds the SHA-256 of the restored state, in hexadecimal. Members form a cluster only if their digests are equal.
   std::string digest;
-  // `revision` is the store's revision after the restore, including the increase by `bump_revision` (--bump-revision).
+  // `revision` is the revision of the staged snapshot, including the increase by `bump_revision` (--bump-revision).
   // Both numbers are kept for error messages.
   int64_t revision = 0;
   int64_t bump_revision = 0;
+  // Unless this is 0, the installation raises `revision` according to this time (raised_image.h). It is the time of
+  // this member's restore until `founding.disks` is recorded, and from then on the latest such time of all members.
+  int64_t recovery_millis = 0;
 
   // Holds the bootstrap state. Each restore gives the data directory a random id (its disk id), and the members
   // exchange these ids as they do when a new cluster bootstraps.
@@ -51,7 +54,7 @@ std::string InitialClusterOf(const std::vector<RestoredMember>& members);
 // EncodePlan and DecodePlan convert a plan to and from checksummed JSON, which is used in the plan's file and in
 // messages between members.
 std::string EncodePlan(const RestorePlan& plan);
-// Errors: DataLoss if `text` is not a RestorePlan in the format version that this release uses.
+// Errors: DataLoss if `text` is not a RestorePlan in a format version that this release knows.
 absl::StatusOr<RestorePlan> DecodePlan(std::string_view text);
 
 }  // namespace lockstep::runtime

@@ -1,5 +1,6 @@
 #include "server/etcd/restore/rendezvous.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,8 +16,10 @@ constexpr uint64_t kGroup = kRendezvousCluster;
 constexpr int64_t kBroadcastMicros = 100'000;
 
 std::string DescribeState(const RestorePlan& plan) {
-  return absl::StrCat("revision ", plan.revision, ", --bump-revision=", plan.bump_revision, ", digest ",
-                      plan.digest.substr(0, 16));
+  const std::string raise = plan.recovery_millis != 0 ? " before the default raise"
+                            : plan.bump_revision != 0 ? absl::StrCat(" after --bump-revision=", plan.bump_revision)
+                                                      : ", which is kept";
+  return absl::StrCat("revision ", plan.revision, raise, ", digest ", plan.digest.substr(0, 16));
 }
 
 std::string DescribeFlags(const RestorePlan& plan) {
@@ -72,12 +75,13 @@ absl::Status Rendezvous::Compare(const RestorePlan& other) const {
         "the restore flags differ: member ", name, " was restored with ", DescribeFlags(other), ", this member with ",
         DescribeFlags(plan_), ". Remove the wrong data directory and restore it with the same flags as the others"));
   }
-  if (other.digest == plan_.digest) return absl::OkStatus();
+  const bool raises_alike = (other.recovery_millis != 0) == (plan_.recovery_millis != 0);
+  if (other.digest == plan_.digest && raises_alike) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "the restored data differ: member ", name, " has ", DescribeState(other), ", this member has ",
       DescribeState(plan_),
       ". Restore every member from the same backup, or from a copy of the same etcd data directory, with the same "
-      "--bump-revision"));
+      "--bump-revision and --keep-revision"));
 }
 
 void Rendezvous::Receive(NodeId source, std::string_view bytes) {
@@ -96,23 +100,36 @@ void Rendezvous::Receive(NodeId source, std::string_view bytes) {
         "of all members and restore them again");
   }
   conflicts_[source] = conflict;
-  if (conflict.ok()) return Adopt(std::move(next));
+  if (conflict.ok()) {
+    heard_millis_[source] = other->recovery_millis;
+    const int64_t recovery_millis = RecoveryMillisOf(next, *other);
+    return Adopt(std::move(next), recovery_millis);
+  }
   // Forget any data directory id that this peer sent earlier. The conflict shows that its directory has been replaced.
   founding_.heard.erase(source);
+}
+
+int64_t Rendezvous::RecoveryMillisOf(const Founding& next, const RestorePlan& other) const {
+  if (!plan_.founding.disks.empty() || next.record.disks.empty()) return plan_.recovery_millis;
+  if (!other.founding.disks.empty()) return other.recovery_millis;
+  int64_t latest = plan_.recovery_millis;
+  for (const auto& [member, millis] : heard_millis_) latest = std::max(latest, millis);
+  return latest;
 }
 
 void Rendezvous::OnConnected(NodeId, Channel) {
   if (has_ended_) return;
   Founding next = founding_;
   next.record.formed = true;
-  Adopt(std::move(next));
+  Adopt(std::move(next), plan_.recovery_millis);
 }
 
-void Rendezvous::Adopt(Founding next) {
+void Rendezvous::Adopt(Founding next, int64_t recovery_millis) {
   absl::Status status;
   if (next.record != plan_.founding) {
     RestorePlan changed = plan_;
     changed.founding = next.record;
+    changed.recovery_millis = recovery_millis;
     status = options_.save(changed);
     if (status.ok()) plan_ = std::move(changed);
     broadcast_timer_.Set(0, [this] { Broadcast(); });

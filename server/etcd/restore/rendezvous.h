@@ -4,6 +4,8 @@
 // and members of the two clusters would accept each other. Instead, every restore gives the data directory a random id,
 // its disk id. The members exchange their plans, refuse those with different data or flags, and agree on the disk ids
 // by the bootstrap protocol (runtime/group/bootstrap/founding.h). The cluster id is a hash of all disk ids.
+// Each disk id belongs to one restore, so the members also agree on the time of the latest one, and thus on the
+// revision.
 //
 // A member that has finished sends no more messages, and its last message may be lost. So a member that knows all disk
 // ids also connects to the others under the final cluster id. If a peer accepts that connection, the peer has finished,
@@ -63,7 +65,9 @@ class Rendezvous final : private PeersObserver {
   // cannot form one cluster.
   absl::Status Compare(const RestorePlan& other) const;
   // Saves the bootstrap state `next` durably, and then makes it the current state.
-  void Adopt(Founding next);
+  void Adopt(Founding next, int64_t recovery_millis);
+  // Returns the time that belongs to the disk ids of `next`, which has just heard `other`.
+  int64_t RecoveryMillisOf(const Founding& next, const RestorePlan& other) const;
   const std::string& NameOf(NodeId member) const { return plan_.members[member.number - 1].name; }
 
   Scheduler& scheduler_;
@@ -73,6 +77,7 @@ class Rendezvous final : private PeersObserver {
   RestorePlan plan_;
   Founding founding_;
   std::map<NodeId, absl::Status> conflicts_;
+  std::map<NodeId, int64_t> heard_millis_;  // Holds the times of the restores in `founding_.heard`.
   bool has_ended_ = false;
   std::unique_ptr<Peers> peers_;
   // Dials peers under the new cluster id, to detect those that have finished. It does not listen.

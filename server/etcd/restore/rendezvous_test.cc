@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <optional>
@@ -28,6 +29,7 @@ class World final : private LinkFaults {
   // Replaces the data directory of a stopped member with a newly restored one.
   void Restore(uint32_t number, const std::string& digest = "same", const std::string& token = "token") {
     RestorePlan plan{.token = token, .self = {number, 0}, .digest = digest};
+    if (raises) plan.recovery_millis = restored_millis[number] = static_cast<int64_t>(entropy.Draw() % 1'000'000 + 1);
     Configuration founders;
     for (uint32_t n = 1; n <= kMembers; ++n) {
       plan.members.push_back({"m" + std::to_string(n), {"http://" + AddressOf(n)}});
@@ -81,6 +83,7 @@ class World final : private LinkFaults {
     const RestorePlan plan = DecodePlan(stored_[number]).value();
     return plan.founding.formed ? RestoredClusterId(plan) : 0;
   }
+  int64_t RecoveryMillisOf(uint32_t number) const { return DecodePlan(stored_[number])->recovery_millis; }
   std::string StatusOf(uint32_t number) const { return processes_[number].rendezvous->status().ToString(); }
 
   // Lets some seconds pass, and returns the cluster id that all members have agreed on, or 0 if there is none.
@@ -91,6 +94,8 @@ class World final : private LinkFaults {
 
   MemoryClock clock;
   MemoryEntropy entropy;
+  bool raises = true;
+  std::array<int64_t, kMembers + 1> restored_millis{};
 
  private:
   struct Process {
@@ -120,7 +125,20 @@ TEST(RendezvousTest, MembersAgreeWhateverRestartsHappen) {
     const uint64_t cluster = world.Settle();
     ASSERT_NE(cluster, 0u) << "seed " << seed;
     ASSERT_TRUE(clusters.insert(cluster).second) << "seed " << seed;
+    for (uint32_t number = 1; number <= kMembers; ++number) {
+      ASSERT_EQ(world.RecoveryMillisOf(number), std::ranges::max(world.restored_millis)) << "seed " << seed;
+    }
   }
+}
+
+TEST(RendezvousTest, AMemberThatKeepsItsRevisionIsRefusedByThoseThatRaiseIt) {
+  World world(1);
+  world.RestoreAndStartAll();
+  world.raises = false;
+  world.Restore(3);
+  world.Start(3);
+  EXPECT_EQ(world.Settle(), 0u);
+  EXPECT_NE(world.StatusOf(1).find("which is kept"), std::string::npos) << world.StatusOf(1);
 }
 
 TEST(RendezvousTest, AMemberThatMissedTheEndLearnsItFromARunningMember) {

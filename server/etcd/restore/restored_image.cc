@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
 #include "kvsm/members.h"
 #include "kvsm/znodes/recovered_sessions.h"
@@ -14,7 +13,7 @@ namespace {
 
 bool KeepsSessions(const SnapshotSource& backup) {
   const auto* const foreign = dynamic_cast<const ForeignImage*>(&backup);
-  return foreign != nullptr && foreign->is_complete();
+  return foreign != nullptr && foreign->keeps_sessions();
 }
 
 // The new password is a hash of the old one, because all restored members must compute the same state.
@@ -29,9 +28,8 @@ znodes::SessionRow Disowned(znodes::SessionRow session) {
 }  // namespace
 
 absl::StatusOr<std::string> RestoredImage::Read(size_t bytes_wanted) {
-  while (phase_ != Phase::kDone && output_.size() < std::max<size_t>(1, bytes_wanted)) {
-    const absl::Status status = phase_ == Phase::kParsing ? ParsePiece(bytes_wanted) : MergeKey();
-    if (!status.ok()) return status;
+  while (!has_ended_ && output_.size() < std::max<size_t>(1, bytes_wanted)) {
+    if (absl::Status status = ParsePiece(bytes_wanted); !status.ok()) return status;
   }
   return std::exchange(output_, {});
 }
@@ -40,24 +38,12 @@ absl::Status RestoredImage::ParsePiece(size_t bytes_wanted) {
   const auto piece = backup_.Read(bytes_wanted);
   if (!piece.ok()) return piece.status();
   if (!piece->empty()) return parser_.Take(*piece);
-  phase_ = Phase::kMerging;
+  has_ended_ = true;
+  kvsm::AppendImageEnd(output_);
   absl::Status status = parser_.Finish();
   if (status.ok() && znodes_.has_value()) status = znodes_->Finish().status();
   znodes_.reset();
   return status;
-}
-
-absl::Status RestoredImage::MergeKey() {
-  kvsm::VersionView version;
-  const auto found = latest_.Next(version);
-  if (!found.ok()) return found.status();
-  if (!*found) {
-    kvsm::AppendImageEnd(output_);
-    phase_ = Phase::kDone;
-  } else if (!version.is_deletion()) {
-    kvsm::AppendImageVersion(output_, version, /*is_base=*/true);
-  }
-  return absl::OkStatus();
 }
 
 absl::Status RestoredImage::OnHead(const kvsm::proto::SnapshotHead& old_head) {
@@ -65,14 +51,6 @@ absl::Status RestoredImage::OnHead(const kvsm::proto::SnapshotHead& old_head) {
   kvsm::proto::SnapshotHead head = old_head;
   head.clear_is_downgraded();
   if (head.has_znodes()) znodes_.emplace(work_);
-  if (bump_revision_ > 0) {
-    if (head.revision() > kRevisionMax - bump_revision_) {
-      return absl::InvalidArgumentError(absl::StrCat("--bump-revision=", bump_revision_, " would raise revision ",
-                                                     head.revision(), " above the limit of ", kRevisionMax));
-    }
-    head.set_revision(head.revision() + bump_revision_);
-    head.set_compact_revision(head.revision());
-  }
   revision_ = head.revision();
 
   head.clear_members();
@@ -115,22 +93,11 @@ absl::Status RestoredImage::OnZnodeRow(std::string_view name, std::string_view v
   if (name.starts_with(znodes::kTreeTag) && !std::exchange(has_stand_in_, true) && !KeepsSessions(backup_)) {
     znodes::EncodeRows(znodes::kStandIn, append);
   }
-  std::optional<znodes::HeadRow> head = bump_revision_ > 0 ? znodes::DecodeHeadRow(name, value) : std::nullopt;
-  if (!head.has_value()) {
-    append(name, value);
-    return absl::OkStatus();
-  }
-  if (head->zxid > kRevisionMax - bump_revision_) {
-    return absl::InvalidArgumentError(absl::StrCat("--bump-revision=", bump_revision_, " would raise zxid ", head->zxid,
-                                                   " above the limit of ", kRevisionMax));
-  }
-  head->zxid += bump_revision_;
-  znodes::EncodeRows(*head, append);
+  append(name, value);
   return absl::OkStatus();
 }
 
 absl::Status RestoredImage::OnVersion(const kvsm::VersionView& version, bool is_base) {
-  if (bump_revision_ > 0) return latest_.Add(version);
   kvsm::AppendImageVersion(output_, version, is_base);
   return absl::OkStatus();
 }

@@ -1,9 +1,7 @@
 // RestoredImage converts the state in a backup (kvsm/image.h) into the first snapshot of a new cluster, as a stream.
 //
-// It validates the records, replaces the members and drops the auth tokens. With --bump-revision, it also raises the
-// revision and compacts the state at the new revision, so that only the newest version of each key remains. ZooKeeper's
-// zxid rises by the same amount. Znodes are validated by building their tree, which takes as much memory as in a
-// running member.
+// It validates the records, replaces the members and drops the auth tokens. Znodes are validated by building their
+// tree, which takes as much memory as in a running member.
 //
 // A ZooKeeper client may have seen writes that the backup lacks, so each session is disowned, and a stand-in is added
 // for the sessions that began after the backup (kvsm/znodes/recovered_sessions.h). They stay for one more timeout,
@@ -21,7 +19,6 @@
 #include "kvsm/image.h"
 #include "kvsm/znodes/state.h"
 #include "runtime/snapshot_store.h"
-#include "server/etcd/restore/latest_versions.h"
 #include "server/etcd/restore/plan.h"
 
 namespace lockstep::runtime {
@@ -29,45 +26,37 @@ namespace lockstep::runtime {
 // A ForeignImage is a state that was converted from the files of another system.
 class ForeignImage : public SnapshotSource {
  public:
-  // Returns true if the state has every write that its ZooKeeper sessions have seen, so that they may continue.
+  // Returns true if the state has every write of a stopped server, so that its revision and its zxid may continue.
   virtual bool is_complete() const = 0;
+  // Returns true if its ZooKeeper sessions may continue too.
+  virtual bool keeps_sessions() const { return is_complete(); }
 };
 
 class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Handler {
  public:
-  // --bump-revision must leave the revision and ZooKeeper's zxid at or below this value, so that later writes cannot
-  // overflow them.
-  static constexpr int64_t kRevisionMax = int64_t{1} << 62;
+  // `backup` must outlive this object.
+  RestoredImage(SnapshotSource& backup, std::vector<RestoredMember> members)
+      : backup_(backup), members_(std::move(members)) {}
 
-  // `backup` must outlive this object. Requires: `bump_revision` is not negative.
-  RestoredImage(SnapshotSource& backup, std::vector<RestoredMember> members, int64_t bump_revision, SpillOptions spill)
-      : backup_(backup), members_(std::move(members)), bump_revision_(bump_revision), latest_(std::move(spill)) {}
-
-  // Returns the next bytes of the new snapshot. Errors: DataLoss if the backup is not a valid snapshot; InvalidArgument
-  // if `bump_revision` is too large; any disk error.
+  // Returns the next bytes of the new snapshot. Errors: DataLoss if the backup is not a valid snapshot; any disk error.
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
   // Returns the store's revision in the new snapshot. It is known after the first successful Read.
   int64_t revision() const { return revision_; }
 
  private:
-  enum class Phase : uint8_t { kParsing, kMerging, kDone };
-
   absl::Status OnHead(const kvsm::proto::SnapshotHead& head) override;
   absl::Status OnLease(kvsm::LeaseId id, int64_t ttl_seconds, int64_t deadline_millis) override;
   absl::Status OnZnodeRow(std::string_view name, std::string_view value) override;
   absl::Status OnVersion(const kvsm::VersionView& version, bool is_base) override;
   absl::Status ParsePiece(size_t bytes_wanted);
-  absl::Status MergeKey();
 
   SnapshotSource& backup_;
   const std::vector<RestoredMember> members_;
-  const int64_t bump_revision_;
   kvsm::ImageParser parser_{*this};
-  LatestVersions latest_;  // This external sort is used only if the revision is bumped.
   kvsm::Work work_;
   std::optional<znodes::State::Loader> znodes_;  // The loader exists only while a backup with znodes is parsed.
-  Phase phase_ = Phase::kParsing;
+  bool has_ended_ = false;
   bool has_stand_in_ = false;
   int64_t revision_ = 0;
   std::string output_;

@@ -12,6 +12,7 @@
 #include "runtime/group/offline_files.h"
 #include "runtime/storage/snapshots/file_snapshot_store.h"
 #include "server/common/sha256.h"
+#include "server/etcd/restore/raised_image.h"
 #include "server/etcd/restore/restored_image.h"
 
 namespace lockstep::runtime {
@@ -96,7 +97,9 @@ absl::StatusOr<RestorePlan> StageRestore(Files& files, Entropy& entropy, Snapsho
   OfflineFiles offline(files, "");
   const auto staged = OpenStaged(offline, plan);
   if (!staged.ok()) return staged.status();
-  RestoredImage image(backup, plan.members, plan.bump_revision, SpillToRestoreDirectory(files));
+  RestoredImage restored(backup, plan.members);
+  RaisedImage bumped(restored, {.bump = plan.bump_revision}, SpillToRestoreDirectory(files));
+  SnapshotSource& image = plan.bump_revision > 0 ? static_cast<SnapshotSource&>(bumped) : restored;
   Sha256 digest;
   uint64_t bytes = 0;
   absl::Status status = WriteSnapshot(offline, **staged, plan, image, [&](std::string_view piece) {
@@ -105,7 +108,7 @@ absl::StatusOr<RestorePlan> StageRestore(Files& files, Entropy& entropy, Snapsho
   });
   if (!status.ok()) return status;
   plan.digest = absl::BytesToHexString(digest.Finish());
-  plan.revision = image.revision();
+  plan.revision = plan.bump_revision > 0 ? bumped.revision() : restored.revision();
   if (status = SavePlan(files, plan); !status.ok()) return status;
   return plan;
 }
@@ -153,8 +156,9 @@ absl::Status InstallRestore(Files& files, Entropy& entropy, const RestorePlan& p
   const auto data = OpenDataDirectory(
       node, entropy, {.identity = identity, .segment_bytes = kSegmentBytes, .founding = plan.founding.founders});
   if (!data.ok()) return data.status();
+  RaisedImage raised(**source, {.wall_millis = plan.recovery_millis}, {.files = &node, .path = "sort"});
   uint64_t bytes = 0;
-  absl::Status status = WriteSnapshot(node, *data->snapshots, plan, **source,
+  absl::Status status = WriteSnapshot(node, *data->snapshots, plan, plan.recovery_millis != 0 ? raised : **source,
                                       [&](std::string_view piece) { progress(bytes += piece.size()); });
   if (!status.ok()) return status;
 

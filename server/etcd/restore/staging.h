@@ -45,7 +45,8 @@ absl::Status BeginRestore(Files& files);
 SpillOptions SpillToRestoreDirectory(Files& files);
 
 // Writes the state in `backup` as a snapshot to the staging directory, then saves `plan` durably and returns it. The
-// caller sets `members`, `token`, `self` and `bump_revision` of `plan`. Errors: any error of RestoredImage or the disk.
+// caller sets `members`, `token`, `self`, `bump_revision` and `recovery_millis` of `plan`.
+// Errors: any error of RestoredImage, RaisedImage or the disk.
 absl::StatusOr<RestorePlan> StageRestore(Files& files, Entropy& entropy, SnapshotSource& backup, RestorePlan plan,
                                          const BytesWritten& progress);
 
@@ -59,7 +60,8 @@ absl::Status SavePlan(Files& files, const RestorePlan& plan);
 absl::Status RemoveInstalledFiles(Files& files);
 
 // Replaces the files in `member/` with those of the restored node: its identity, the snapshot, and a log that starts
-// after the snapshot. It may be repeated until EndRestore. Requires: `plan.founding.formed`.
+// after the snapshot. It raises the revision if `plan.recovery_millis` is set. It may be repeated until EndRestore.
+// Requires: `plan.founding.formed`.
 // Errors: DataLoss if the staged snapshot is missing or damaged; any disk error.
 absl::Status InstallRestore(Files& files, Entropy& entropy, const RestorePlan& plan, const BytesWritten& progress);
 

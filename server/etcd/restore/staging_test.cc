@@ -18,11 +18,13 @@
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_files.h"
+#include "server/etcd/restore/raised_image.h"
 #include "server/etcd/restore/restored_image.h"
 
 namespace lockstep::runtime {
 namespace {
 
+constexpr int64_t kNowMillis = 1'800'000'000'000;
 const std::vector<RestoredMember> kOneMember = {{"m1", {"http://one:2380"}}};
 
 // DieAt simulates a crash: the first `operation` writes, syncs and directory changes succeed, and all later ones fail.
@@ -77,19 +79,22 @@ std::map<std::string, std::string> KeysAt(const kvsm::Machine& machine, int64_t 
 
 class StagingTest : public testing::Test {
  protected:
-  absl::StatusOr<std::string> Rewrite(const std::string& image, int64_t bump) {
+  absl::StatusOr<std::string> Rewrite(const std::string& image, Raise raise) {
     MemoryDisk scratch;
     MemoryFiles files(scratch, clock, no_faults);
     TextSource source(image);
-    RestoredImage restored(source, kOneMember, bump, {.files = &files, .path = "sort", .buffer_bytes = 200});
-    return ReadToEnd(restored);
+    RestoredImage restored(source, kOneMember);
+    RaisedImage raised(restored, raise, {.files = &files, .path = "sort", .buffer_bytes = 200});
+    return raise.bump > 0 || raise.wall_millis > 0 ? ReadToEnd(raised) : ReadToEnd(restored);
   }
 
   // Runs the steps of `lockstepd restore` for a single member, except EndRestore.
   absl::Status Restore(Files& files, const std::string& image) {
     if (absl::Status status = BeginRestore(files); !status.ok()) return status;
     TextSource source(image);
-    const auto plan = StageRestore(files, entropy, source, {.members = kOneMember, .self = {1, 0}}, [](uint64_t) {});
+    const auto plan =
+        StageRestore(files, entropy, source, {.members = kOneMember, .self = {1, 0}, .recovery_millis = kNowMillis},
+                     [](uint64_t) {});
     return plan.ok() ? Install(files, *plan) : plan.status();
   }
   absl::Status Install(Files& files, const RestorePlan& plan) {
@@ -169,14 +174,14 @@ TEST_F(StagingTest, ABumpKeepsTheCurrentKeysAndNoHistory) {
   int64_t keys = 0;
   for (uint32_t seed = 0; seed < 40; ++seed) {
     const auto machine = RandomMachine(seed);
-    const auto plain = Load(Rewrite(ImageOf(machine), 0).value());
+    const auto plain = Load(Rewrite(ImageOf(machine), {}).value());
     EXPECT_EQ(plain->revision(), machine->revision());
     EXPECT_EQ(plain->compact_revision(), machine->compact_revision());
     EXPECT_EQ(plain->bytes(), machine->bytes());
     ASSERT_EQ(plain->members().all().size(), 1u);
     EXPECT_EQ(plain->members().all().at(1).name(), "m1");
 
-    const auto bumped = Load(Rewrite(ImageOf(machine), 1000).value());
+    const auto bumped = Load(Rewrite(ImageOf(machine), {.bump = 1000}).value());
     EXPECT_EQ(bumped->revision(), machine->revision() + 1000);
     EXPECT_EQ(bumped->compact_revision(), bumped->revision());
     EXPECT_EQ(bumped->key_count(), machine->key_count());
@@ -187,12 +192,58 @@ TEST_F(StagingTest, ABumpKeepsTheCurrentKeysAndNoHistory) {
   EXPECT_GT(keys, 40);
 }
 
+TEST_F(StagingTest, ALaterRecoveryFromTheSameStateBeginsHigher) {
+  const auto raised = [](int64_t last, int64_t millis) { return Raise{.wall_millis = millis}.From(last, "").value(); };
+  for (const int64_t last : {int64_t{1}, kNowMillis * 1000 - 1, kNowMillis * 1000, Raise::kBumpedMax}) {
+    EXPECT_GT(raised(last, kNowMillis), last);
+    EXPECT_GT(raised(last, 0), last + 1'000'000'000'000) << "the clock was never set";
+  }
+  for (const int64_t last : {int64_t{1}, Raise::kBumpedMax}) {
+    EXPECT_EQ(raised(last, kNowMillis + 1), raised(last, kNowMillis) + 1000);
+  }
+  // An older backup overtakes a cluster that has been recovered twice since.
+  EXPECT_GT(raised(1, kNowMillis + 2), raised(raised(1, kNowMillis), kNowMillis + 1));
+  EXPECT_FALSE((Raise{.wall_millis = kNowMillis}.From(INT64_MAX - 1, "").ok()));
+}
+
+TEST_F(StagingTest, APlanOfRelease040KeepsItsRevision) {
+  const std::string text = R"({
+  "bump_revision": 0,
+  "digest": "589e0472cf91615c6f573271152fa55c223f5e27fc874d37394c9d7c67e20841",
+  "format": 1,
+  "founding": "disk 79fef3d85b80dd45\nvoters 1.0 2.0\n",
+  "members": [
+    {
+      "name": "m1",
+      "peer_urls": [
+        "http://127.0.0.1:23001"
+      ]
+    },
+    {
+      "name": "m2",
+      "peer_urls": [
+        "http://127.0.0.1:23002"
+      ]
+    }
+  ],
+  "revision": 1,
+  "self": 1,
+  "token": "etcd-cluster"
+}
+crc32c 7d8f2aba
+)";
+  const auto plan = DecodePlan(text);
+  ASSERT_EQ(plan.status(), absl::OkStatus());
+  EXPECT_EQ(plan->recovery_millis, 0);
+  EXPECT_EQ(EncodePlan(*plan), text);
+}
+
 TEST_F(StagingTest, ATruncatedImageAndAnOverflowingBumpAreRefused) {
   const std::string image = ImageOf(RandomMachine(1));
   for (size_t size = 0; size < image.size(); ++size) {
-    ASSERT_TRUE(absl::IsDataLoss(Rewrite(image.substr(0, size), 0).status())) << size;
+    ASSERT_TRUE(absl::IsDataLoss(Rewrite(image.substr(0, size), {}).status())) << size;
   }
-  EXPECT_TRUE(absl::IsInvalidArgument(Rewrite(image, INT64_MAX).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(Rewrite(image, {.bump = INT64_MAX}).status()));
 }
 
 TEST_F(StagingTest, AnIoErrorDoesNotPassForADamagedPlan) {
@@ -211,7 +262,7 @@ TEST_F(StagingTest, AnIoErrorDoesNotPassForADamagedPlan) {
 
 TEST_F(StagingTest, ACrashAtAnyPointLeavesNothingOrARefusalOrEverything) {
   const std::string image = ImageOf(RandomMachine(2));
-  const std::string expected = Rewrite(image, 0).value();
+  const std::string expected = Rewrite(image, {.wall_millis = kNowMillis}).value();
   std::map<std::string, int> outcomes;
   for (int operation = 0;; ++operation) {
     // Variant 0 only kills the process. The others simulate a power loss: variant 1 loses all unsynced writes, and

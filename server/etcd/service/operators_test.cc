@@ -238,7 +238,7 @@ TEST_F(OperatorsTest, ASnapshotCanBeRestoredInEitherForm) {
   }
 }
 
-TEST_F(OperatorsTest, AMemberThatIsCutOffSendsItsStateUnlessALeaderIsRequired) {
+TEST_F(OperatorsTest, AMemberThatIsCutOffSendsNoBackup) {
   for (int i = 0; i < 200; ++i) Put("k" + std::to_string(i), "v");
   cluster.clock().Advance(1'000'000);
   for (uint32_t number = 1; number <= 3; ++number) {
@@ -248,15 +248,15 @@ TEST_F(OperatorsTest, AMemberThatIsCutOffSendsItsStateUnlessALeaderIsRequired) {
   strict->Write("");
   const auto alone = cluster.Begin(follower, "/etcdserverpb.Maintenance/Snapshot");
   alone->Write("");
-  const auto restored = Backup(*alone);
-  ASSERT_NE(restored, nullptr);
-  EXPECT_EQ(restored->key_count(), 200);
   etcdserverpb::SnapshotResponse piece;
+  const RpcStatus refused = cluster.Await(*alone, &piece);
+  EXPECT_EQ(refused.code, RpcCode::kFailedPrecondition) << refused.text;
+  EXPECT_NE(refused.text.find("--force-new-cluster"), std::string::npos) << refused.text;
   EXPECT_FALSE(cluster.Await(*strict, &piece).ok());
   EXPECT_TRUE(piece.blob().empty());
 }
 
-// What was acknowledged lies in the log of a restarted member, and this fixture cannot copy that into a state.
+// What was acknowledged lies in the log of a restarted member, which has applied none of it.
 TEST_F(OperatorsTest, AStateThatLacksTheLogIsNoSnapshot) {
   for (int i = 0; i < 200; ++i) Put("k" + std::to_string(i), "v");
   for (uint32_t number = 1; number <= 3; ++number) cluster.Stop(number);

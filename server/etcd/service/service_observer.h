@@ -3,18 +3,13 @@
 #define LOCKSTEP_SERVER_ETCD_SERVICE_SERVICE_OBSERVER_H_
 
 #include <cstdint>
-#include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 
 namespace lockstep::runtime {
-
-class KvMachine;
 
 // All methods run on the node's event loop thread. Those that report events must not call the services or the node.
 class ServiceObserver {
@@ -45,12 +40,6 @@ class ServiceObserver {
   virtual std::vector<std::string> Problems() const { return {}; }
   // Returns how the node's last attempt to take a snapshot has ended, or nothing while one is under way.
   virtual std::optional<absl::Status> SnapshotResult() const { return absl::OkStatus(); }
-
-  // Called when a backup begins without a quorum.
-  virtual void OnBackupWithoutQuorum(int64_t /*revision*/) {}
-  // Gives `done` a copy of the state to which all stored entries of the log have been applied, committed or not.
-  using Copied = std::function<void(absl::StatusOr<std::shared_ptr<KvMachine>>)>;
-  virtual void CopyStoredState(const Copied& done) { done(absl::UnimplementedError("it cannot read its log")); }
 };
 
 }  // namespace lockstep::runtime

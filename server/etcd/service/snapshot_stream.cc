@@ -6,7 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "runtime/lifetime.h"
 #include "runtime/little_endian.h"
@@ -26,12 +25,11 @@ constexpr size_t kUnsentBytesMax = 1 << 20;
 constexpr int kStartTimeouts = 3;
 
 // The code is not Unavailable, because etcd's clients would then ask again, a hundred times.
-RpcStatus NoBackupWithoutQuorum(const absl::Status& why) {
-  return {
-      RpcCode::kFailedPrecondition,
-      absl::StrCat("etcdserver: no leader: this member has reached no majority since its start, and ", why.message(),
-                   ". Start the other members; if a majority is lost for good, restart this one once with "
-                   "--force-new-cluster, which keeps everything it has, and save then")};
+RpcStatus NoBackupWithoutQuorum() {
+  return {RpcCode::kFailedPrecondition,
+          "etcdserver: no leader: this member reaches no majority, so a backup could lack acknowledged writes. Ask "
+          "another member, or start the others. If a majority is lost for good, stop this member, copy its data "
+          "directory, start it with --force-new-cluster, and save then"};
 }
 
 struct EndDigest {
@@ -50,11 +48,11 @@ class SnapshotStream final : public RpcStream {
   void OnMessage(std::string_view) override {
     if (std::exchange(is_asked_, true)) return;
     context_.reads.Await(lifetime_.Guard([this](const RpcStatus& status) {
-      if (ended_ || is_alone_) return;
+      if (ended_) return;
       patience_.Stop();
       if (status.ok()) return BeginWhenWhole();
-      if (context_.consensus == nullptr || context_.has_leader() || call_->metadata().has_leader) return Refuse(status);
-      BeginAlone();
+      const bool is_alone = context_.consensus != nullptr && !context_.has_leader() && !call_->metadata().has_leader;
+      Refuse(is_alone ? NoBackupWithoutQuorum() : status);
     }));
     if (!call_->metadata().has_leader) AwaitCutOff(/*timeouts=*/0);
   }
@@ -62,7 +60,6 @@ class SnapshotStream final : public RpcStream {
   void OnProgress() override { Pump(); }
   void OnEnded() override {
     source_ = nullptr;
-    copy_ = nullptr;
     patience_.Stop();
     reservation_.Release();
     reader_ = nullptr;
@@ -77,20 +74,8 @@ class SnapshotStream final : public RpcStream {
   // A member that has just started counts as cut off, although the others may be starting too.
   void AwaitCutOff(int timeouts) {
     const bool has_waited = context_.reads.caught_up() || timeouts >= kStartTimeouts;
-    if (has_waited && context_.consensus != nullptr && leaderless_.is_cut_off()) return BeginAlone();
+    if (has_waited && context_.consensus != nullptr && leaderless_.is_cut_off()) return Refuse(NoBackupWithoutQuorum());
     patience_.Set(context_.TimeoutMicros(), [this, timeouts] { AwaitCutOff(timeouts + 1); });
-  }
-  void BeginAlone() {
-    is_alone_ = true;
-    const State& state = context_.consensus->state();
-    if (state.log.last_index() == 0) return Refuse(NoBackupWithoutQuorum(absl::NotFoundError("it has no data")));
-    if (context_.reads.caught_up() || state.applied_index == state.log.last_index()) return BeginWhenWhole();
-    context_.observer.CopyStoredState(lifetime_.Guard([this](const absl::StatusOr<std::shared_ptr<KvMachine>>& copy) {
-      if (ended_) return;
-      if (!copy.ok()) return Refuse(NoBackupWithoutQuorum(copy.status()));
-      copy_ = *copy;
-      Begin();
-    }));
   }
   void BeginWhenWhole() {
     context_.WhenWhole(lifetime_.Guard([this] {
@@ -98,7 +83,7 @@ class SnapshotStream final : public RpcStream {
     }));
   }
   void Begin() {
-    KvMachine& machine = copy_ != nullptr ? *copy_ : context_.machine;
+    KvMachine& machine = context_.machine;
     // The state that is sent decides who may have it.
     const Error denied = machine.state()->auth().IsRoot(context_.access.Of(*call_));
     if (denied != Error::kNone) return Refuse(StatusOf(denied));
@@ -111,7 +96,6 @@ class SnapshotStream final : public RpcStream {
     keys_ = machine.state();
     revision_ = keys_->revision();
     remaining_ = static_cast<uint64_t>(keys_->bytes());
-    if (is_alone_) context_.observer.OnBackupWithoutQuorum(revision_);
     if (context_.options.backups_are_images) {
       source_ = std::make_unique<ImageSource>(keys_, kvsm::ZnodeReader::Source::kTree);
     } else {
@@ -179,7 +163,6 @@ class SnapshotStream final : public RpcStream {
   const Leaderless& leaderless_;
   const Call call_;
   Timer patience_{context_.scheduler};
-  std::shared_ptr<KvMachine> copy_;  // If this is not null, it is sent instead of the member's state.
   std::unique_ptr<EVP_MD_CTX, EndDigest> digest_;
   std::shared_ptr<kvsm::Machine> keys_;  // That are sent.
   std::unique_ptr<SnapshotSource> source_;
@@ -189,7 +172,6 @@ class SnapshotStream final : public RpcStream {
   uint64_t remaining_ = 0;
   uint64_t sent_ = 0;
   bool is_asked_ = false;
-  bool is_alone_ = false;  // The backup does not wait for a quorum any longer.
   bool is_pumping_ = false;
   bool ended_ = false;
   Lifetime lifetime_;

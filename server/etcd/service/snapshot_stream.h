@@ -2,7 +2,7 @@
 // that follows.
 //
 // A backup has everything that was acknowledged before it was asked for, which only a quorum can tell a member. One
-// that is cut off sends what it has, as in etcd, unless the call requires a leader.
+// that is cut off refuses the call.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_SNAPSHOT_STREAM_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_SNAPSHOT_STREAM_H_
 

@@ -14,6 +14,7 @@
 #include "server/etcd/files/bbolt_reader.h"
 #include "server/etcd/files/etcd_backup.h"
 #include "server/etcd/files/etcd_state.h"
+#include "server/etcd/restore/raised_image.h"
 #include "server/etcd/restore/restored_image.h"
 #include "server/store/kv_machine.h"
 
@@ -105,8 +106,9 @@ class ZnodeStorageTest : public testing::Test {
   }
   // Restores `backup` as `lockstepd restore` does.
   static absl::Status RestoreBackup(SnapshotSource& backup, int64_t bump, KvMachine& machine) {
-    RestoredImage image(backup, {{"new", {"http://new.example:1"}}}, bump, {});
-    absl::Status status = machine.Restore(image);
+    RestoredImage image(backup, {{"new", {"http://new.example:1"}}});
+    RaisedImage bumped(image, {.bump = bump}, {});
+    absl::Status status = bump > 0 ? machine.Restore(bumped) : machine.Restore(image);
     machine.OnRestored();
     return status;
   }
@@ -270,13 +272,13 @@ TEST_F(ZnodeStorageTest, ARestoreRefusesDamagedZnodesAndAnOverflowingZxid) {
   Fill();
   KvMachine restored;
   std::string image = ImageOf(memory_);
-  const absl::Status too_far = RestoreBackup(*memory_.Freeze(), RestoredImage::kRevisionMax - 10, restored);
+  const absl::Status too_far = RestoreBackup(*memory_.Freeze(), Raise::kBumpedMax - 10, restored);
   EXPECT_THAT(std::string(too_far.message()), testing::HasSubstr("would raise zxid"));
 
   // Renaming one znode in the snapshot breaks the sort order of its rows.
   image[image.find("p17")] = '~';
   TextSource damaged(image);
-  RestoredImage staged(damaged, {}, /*bump_revision=*/0, {});
+  RestoredImage staged(damaged, {});
   EXPECT_TRUE(absl::IsDataLoss(ReadToEnd(staged).status()));
 }
 

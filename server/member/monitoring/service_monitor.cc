@@ -49,17 +49,6 @@ std::optional<absl::Status> ServiceMonitor::SnapshotResult() const {
   return driver->snapshot_error();
 }
 
-void ServiceMonitor::OnBackupWithoutQuorum(int64_t revision) {
-  log_.Warn("saving a backup without a quorum: it may lack the latest writes", {{"revision", absl::StrCat(revision)}});
-}
-
-// The copy gets the memory that the keys may still grow into, or as much as the disk engine's cache.
-void ServiceMonitor::CopyStoredState(const Copied& done) {
-  const int64_t bytes_max = settings_.keeps_on_disk ? static_cast<int64_t>(settings_.cache_bytes)
-                                                    : settings_.quota_bytes - machine_.used_bytes();
-  stored_state_.Copy(queries_.node(), bytes_max, done);
-}
-
 void ServiceMonitor::OnHasUsers() {
   const absl::Status status = book_.KeepHasUsers();
   if (status.ok()) return;

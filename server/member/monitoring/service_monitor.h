@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "runtime/group/group.h"
 #include "server/etcd/service/service_observer.h"
 #include "server/member/member_book.h"
-#include "server/member/stored_state.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {
@@ -47,8 +47,6 @@ class ServiceMonitor final : public ServiceObserver {
   void OnStoreTooLarge(int64_t fitting_bytes, bool must_stop) override;
   std::vector<std::string> Problems() const override { return queries_.problems(); }
   std::optional<absl::Status> SnapshotResult() const override;
-  void OnBackupWithoutQuorum(int64_t revision) override;
-  void CopyStoredState(const Copied& done) override;
 
  private:
   const Settings& settings_;
@@ -58,7 +56,6 @@ class ServiceMonitor final : public ServiceObserver {
   const KvMachine& machine_;
   const std::function<void(const absl::Status&)>& stop_;
   const Queries queries_;
-  StoredState stored_state_;
 };
 
 }  // namespace lockstep::runtime

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/etcd/files/etcd_entry.h"
 #include "server/etcd/files/etcd_log.h"
+#include "server/etcd/restore/restored_image.h"
 #include "server/etcd/service/passwords.h"
 #include "server/store/kv_machine.h"
 
@@ -15,6 +16,34 @@ namespace {
 
 constexpr int kBcryptCost = 10;
 constexpr int kWriteAttempts = 600;
+
+// ReplayedImage is the state of a stopped etcd member.
+class ReplayedImage final : public ForeignImage {
+ public:
+  explicit ReplayedImage(std::unique_ptr<SnapshotSource> image) : image_(std::move(image)) {}
+  absl::StatusOr<std::string> Read(size_t bytes_wanted) override { return image_->Read(bytes_wanted); }
+  bool is_complete() const override { return true; }
+  // etcd only carries the znodes of a backup along.
+  bool keeps_sessions() const override { return false; }
+
+ private:
+  const std::unique_ptr<SnapshotSource> image_;
+};
+
+// Returns DataLoss if the WAL lacks its end. The database and the entries of `wal` reach up to `last_index`.
+absl::Status CheckNoneMissing(const EtcdReplay& replay, const EtcdLog& wal, uint64_t last_index) {
+  uint64_t before_last_file = 0;
+  for (const std::string& name : replay.file_names) {
+    before_last_file = std::max(before_last_file, std::max<uint64_t>(1, EtcdLog::FirstIndexOf(name).value_or(1)) - 1);
+  }
+  const uint64_t end = std::min(last_index, std::max(wal.highest_index(), before_last_file));
+  // The commit index is at least the database's index.
+  const uint64_t known = std::max(wal.commit_index(), before_last_file);
+  if (known <= end) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(replay.wal_directory, ": the entries end at ", end,
+                                          ", but the member had those up to ", known,
+                                          ". Put the missing files back, or import another member"));
+}
 
 // Returns the names of the WAL files that may have entries after `index`, in order.
 absl::StatusOr<std::vector<std::string>> WalFiles(const EtcdReplay& replay, uint64_t index) {
@@ -71,6 +100,8 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
                                                               const LogLines& log) {
   const auto wal = ReadWal(replay, database.log_index());
   if (!wal.ok()) return wal.status();
+  const uint64_t last_index = database.log_index() + wal->entries().size();
+  if (absl::Status status = CheckNoneMissing(replay, *wal, last_index); !status.ok()) return status;
 
   KvMachine machine(replay.scratch);
   if (absl::Status status = machine.Restore(database); !status.ok()) return status;
@@ -83,7 +114,6 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
     if (absl::Status status = Flush(replay, state); !status.ok()) return status;
   }
 
-  const uint64_t last_index = database.log_index() + wal->entries().size();
   log.Info("read the database of an etcd member and replayed its WAL",
            {{"last-index", absl::StrCat(last_index)}, {"entries-from-log", absl::StrCat(wal->entries().size())}});
   if (last_index > wal->commit_index()) {
@@ -93,7 +123,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
         {{"commit-index", absl::StrCat(wal->commit_index())}, {"last-index", absl::StrCat(last_index)}});
   }
   // The snapshot may outlive `machine`: it shares ownership of the state, which shares ownership of the storage.
-  return machine.Freeze();
+  return std::make_unique<ReplayedImage>(machine.Freeze());
 }
 
 }  // namespace lockstep::runtime

@@ -1,9 +1,11 @@
 #include "server/member/restore/restore.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "server/etcd/restore/raised_image.h"
 #include "server/etcd/restore/restored_image.h"
 #include "server/etcd/restore/staging.h"
 #include "server/member/restore/etcd_advice.h"
@@ -88,8 +90,12 @@ absl::StatusOr<RestorePlan> Stage(MemberEnvironment& env, const std::string& pat
   if (!backup.ok()) return backup.status();
   const auto* const foreign = dynamic_cast<const ForeignImage*>(backup->get());
   is_complete = foreign != nullptr && foreign->is_complete();
+  RestorePlan draft = PlanOf(settings, options);
+  if (options.bump_revision <= 0 && !options.keep_revision && !is_complete) {
+    draft.recovery_millis = std::max<int64_t>(1, env.clock().ReadWallMillis());
+  }
   uint64_t written_bytes = 0;
-  auto plan = StageRestore(context.files, env.entropy(), **backup, PlanOf(settings, options), [&](uint64_t bytes) {
+  auto plan = StageRestore(context.files, env.entropy(), **backup, std::move(draft), [&](uint64_t bytes) {
     context.progress.Report("writing the snapshot", written_bytes = bytes);
   });
   const int64_t quota = settings.quota_bytes;
@@ -141,7 +147,7 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   }
 
   RestoreProgress progress(env.clock(), log);
-  // A complete import has all writes of a stopped ensemble, and continues above its zxids.
+  // A complete import has all writes of a stopped server, so its revision and its zxid may continue.
   bool is_complete = false;
   const auto plan = Stage(env, path, open, settings, options,
                           {files, progress, log, options.zookeeper_data_log_dir, &settings}, is_complete);
@@ -153,9 +159,14 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
     return plan.status();
   }
 
+  // If another member is restored later, the cluster begins with that member's revision.
+  const auto revision = plan->recovery_millis == 0
+                            ? plan->revision
+                            : Raise{.wall_millis = plan->recovery_millis}.From(plan->revision, "revision");
+  if (!revision.ok()) return revision.status();
   std::vector<LogLines::Field> fields = {{"backup", path},
                                          {"data-dir", directory},
-                                         {"revision", absl::StrCat(plan->revision)},
+                                         {"revision", absl::StrCat(*revision)},
                                          {"digest", plan->digest.substr(0, 16)}};
   if (plan->founding.formed) {
     if (absl::Status status = InstallMember(env, files, directory, *plan, progress); !status.ok()) return status;
@@ -173,10 +184,11 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
     if (!*had_node_directory) return status;
     log.Warn("member/ needs the files beside it: do not move it alone", {{"why", std::string(status.message())}});
   }
-  if (options.bump_revision <= 0 && !is_complete) {
+  if (plan->recovery_millis == 0 && !is_complete) {
     log.Warn(
-        "the revision is that of the backup. If the old cluster accepted later writes, revisions and fencing tokens go "
-        "back; to prevent that, restore again with --bump-revision and --mark-compacted");
+        "revisions and fencing tokens go back if the replaced cluster got beyond this revision. To prevent that, "
+        "restore again without --keep-revision and --bump-revision",
+        {{"revision", absl::StrCat(*revision)}});
   }
   log.Write(LogLevel::kInfo, "restored", fields);
   return absl::OkStatus();

@@ -72,6 +72,9 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ImageOf(absl::StatusOr<zookeeper
                                                         const LogLines& log) {
   if (!recovered.ok()) return recovered.status();
   is_complete = is_complete && !recovered->lacks_writes;
+  if (recovered->lacks_writes) {
+    recovered->warnings.emplace_back("these files may lack transactions, so their import needs --skip-hash-check");
+  }
   std::vector<LogLines::Field> fields = {
       {"snapshot", recovered->snapshot_path.empty() ? "none" : recovered->snapshot_path},
       {"transactions-from-log", absl::StrCat(recovered->replayed_transactions)},
@@ -104,8 +107,15 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zoo
     return ReportingReads(*std::move(input), bytes, context.progress);
   };
   const zookeeper::files::RecoveryOptions options{directory, context.zookeeper_data_log_dir, skip_hash_check};
-  return ImageOf(zookeeper::files::RecoverDirectory({file_system.list, open}, options),
-                 /*is_complete=*/!skip_hash_check, context.settings, context.log);
+  auto recovered = zookeeper::files::RecoverDirectory({file_system.list, open}, options);
+  if (recovered.ok() && recovered->lacks_writes && !skip_hash_check) {
+    for (const std::string& warning : recovered->warnings) context.log.Warn(warning);
+    return absl::DataLossError(absl::StrCat(
+        directory,
+        ": these files may lack transactions; the warnings say which. Import the files of another ZooKeeper server, or "
+        "accept the loss with --skip-hash-check"));
+  }
+  return ImageOf(std::move(recovered), /*is_complete=*/!skip_hash_check, context.settings, context.log);
 }
 
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, FileInput input,

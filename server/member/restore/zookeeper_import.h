@@ -15,7 +15,8 @@
 namespace lockstep::runtime {
 
 // Reads ZooKeeper's dataDir, and the dataLogDir that `context` names. It logs a summary and all warnings. Servers
-// that have applied the same transactions yield the same snapshot. Errors: those of RecoverDirectory and Convert.
+// that have applied the same transactions yield the same snapshot.
+// Errors: DataLoss if the files may lack transactions, unless `skip_hash_check`; those of RecoverDirectory and Convert.
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zookeeper::files::FileSystem& file_system,
                                                                        const std::string& directory,
                                                                        bool skip_hash_check,

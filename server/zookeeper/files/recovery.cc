@@ -247,7 +247,7 @@ class Recovery {
   void WarnOfLostWrites(const std::string& finding) {
     result_.lacks_writes = true;
     Warn(absl::StrCat(finding,
-                      ". The import has what ZooKeeper would recover, which may lack committed writes or parts of them",
+                      ". What ZooKeeper would recover from these files may lack committed writes or parts of them",
                       kUseAnotherServer, " if one gives no such warning"));
   }
 
