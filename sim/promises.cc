@@ -90,6 +90,9 @@ constexpr Promise kAll[] = {
     // docs/operations/backup.md
     {"A restore has every write that was acknowledged before the backup", kMember, "InheritedWrites",
      "inherited keys read"},
+    {"A backup that succeeds has every acknowledged write", kMember, "BackupComplete",
+     "backup without a majority restored"},
+    {"No recovery issues a revision or a zxid again", kMember, "RevisionsUnique", "new cluster forced"},
     {"Every restore gets a new cluster id", kMember, "ClusterIdentity", "restored together"},
     {"An interrupted restore is completed or refused, and never starts empty", kMember, "InheritedWrites",
      "partial restore refused"},

@@ -1,5 +1,6 @@
 #include "sim/member/context.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include "core/check.h"
@@ -64,6 +65,17 @@ void Context::ReachTypedCall(std::string_view name) {
   const auto from_end = static_cast<size_t>(kTypedCalls.end() - std::ranges::find(kTypedCalls, name));
   LOCKSTEP_CHECK(from_end != 0);
   ++world.counters.service[kGoalNames.size() - from_end];
+}
+
+Issued Context::IssuedSoFar() const {
+  Issued issued;
+  for (const ClusterRecord& cluster : clusters) {
+    issued.revision = std::max(issued.revision, cluster.applied_revision);
+    issued.zxid = std::max(issued.zxid, cluster.newest_zxid);
+    // A second recovery relies on the wall clock (docs/limits.md).
+    if (has_fault(Fault::kClockJump)) break;
+  }
+  return issued;
 }
 
 bool Context::IsInjectedIoError(std::string_view message) const {

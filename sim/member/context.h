@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -16,6 +17,10 @@
 #include "sim/member/goals.h"
 #include "sim/process/stack_context.h"
 #include "sim/process/step_checker.h"
+
+namespace lockstep::kvsm {
+class Machine;
+}  // namespace lockstep::kvsm
 
 namespace lockstep::runtime {
 struct Command;
@@ -27,6 +32,12 @@ class Model;
 }  // namespace lockstep::znodes::model
 
 namespace lockstep::sim::member {
+
+// Issued holds the highest revision and the highest zxid that members have applied.
+struct Issued {
+  int64_t revision = 0;
+  int64_t zxid = 0;
+};
 
 // ClusterRecord holds what the simulator knows about one cluster. A restore and --force-new-cluster each create a new
 // cluster, with a new id and a new record.
@@ -41,6 +52,9 @@ struct ClusterRecord {
   int64_t inherited_zxid = 0;
   std::shared_ptr<const znodes::model::Model> imported_znodes;
   bool import_lacks_writes = false;
+  // This cluster must begin above what all clusters had issued before its recovery, unless the operator has chosen its
+  // revision, or has imported all writes of another system.
+  std::optional<Issued> issued_before;
   int forced_starts = 0;  // Counts the starts of its members with --force-new-cluster.
   // Holds the ZooKeeper sessions that existed whenever its only voter started again with that flag.
   std::vector<int64_t> forced_out_sessions{};
@@ -91,6 +105,9 @@ struct Context : StackContext {
   // Returns true if `message` reports an I/O error of a kind that the run has injected.
   bool IsInjectedIoError(std::string_view message) const;
 
+  // Returns what a recovery that begins now must exceed.
+  Issued IssuedSoFar() const;
+
   const Tuning tuning;
   // The operator manages only the newest cluster, which is the last element. Members of older clusters keep running.
   std::deque<ClusterRecord> clusters;
@@ -111,8 +128,11 @@ struct Context : StackContext {
   std::function<void()> while_applying;
   // If this is set, it is called when the member on `server` learns that a quorum has confirmed its leader.
   std::function<void(uint32_t server)> on_leader_confirmed;
-  // If this is set, it is called before the member on `server` applies some of `commands`.
-  std::function<void(uint32_t server, std::span<const runtime::Command> commands)> before_apply;
+  // If this is set, it is called before the member on `server` applies some of `commands`. `offline` is the state to
+  // which a forced start applies them, and null for those of a running member.
+  std::function<void(uint32_t server, const std::shared_ptr<kvsm::Machine>& offline,
+                     std::span<const runtime::Command> commands)>
+      before_apply;
   // If this is set, it is called after any member has applied `command`.
   std::function<void(std::string_view command, std::string_view reply)> after_apply;
   // If this is set, traces name the commands of log entries with it.

@@ -200,6 +200,7 @@ void Host::OnStarted() {
   node_id_ = record.self;
   restore_.End();
   if (is_forcing_ || !settings.keeps_on_disk) mistakes_.ForgetTables();
+  issued_before_start_.reset();
   if (settings.forces_new_cluster && was_started_with_force_ && !is_forcing_) OnForceRepeated();
   last_sessions_.clear();
   forced_out_count_ = cluster_->forced_out_sessions.size();
@@ -219,6 +220,7 @@ void Host::OnStarted() {
 void Host::OnForceRepeated() {
   const Configuration& configuration = state()->configuration();
   if (configuration.joint() || configuration.voters != NodeSet{node_id_}) return;
+  issued_before_start_ = Issued{cluster_->applied_revision, stable_zxid_};
   std::ranges::copy(last_sessions_, std::back_inserter(cluster_->forced_out_sessions));
   if (!std::exchange(interrupts_force_, false)) return;
   line_.forces_new_cluster = false;
@@ -243,6 +245,20 @@ void Host::CheckSessionsEnded() {
   }
 }
 
+// Fencing tokens are revisions or zxids, and a watch that resumes below the compaction is cancelled.
+void Host::CheckRaisedAbove(const Issued& issued) {
+  if (store()->compact_revision() <= issued.revision) {
+    return Fail("RevisionsUnique", absl::StrCat("after a recovery, the member is at revision ", store()->revision(),
+                                                " and has compacted up to ", store()->compact_revision(),
+                                                ", although revision ", issued.revision, " had been issued"));
+  }
+  // A tree that the recovered state lacks begins anew (docs/limits.md).
+  const znodes::State* const znodes = store()->znodes();
+  if (znodes == nullptr || cluster_->inherited_zxid == 0 || znodes->zxid() > issued.zxid) return;
+  Fail("RevisionsUnique", absl::StrCat("after a recovery, the member is at zxid ", znodes->zxid(), ", although zxid ",
+                                       issued.zxid, " had been issued"));
+}
+
 void Host::CheckIdentity(uint64_t cluster_id) {
   for (const ClusterRecord& other : context_.clusters) {
     if (&other == cluster_ ? other.id == 0 || other.id == cluster_id : other.id != cluster_id) continue;
@@ -259,6 +275,8 @@ void Host::OnReady() {
   }
   is_ready_ = was_ready_ = true;
   CheckSessionsEnded();
+  if (cluster_->issued_before.has_value()) CheckRaisedAbove(*cluster_->issued_before);
+  if (issued_before_start_.has_value()) CheckRaisedAbove(*issued_before_start_);
   const runtime::ZooKeeperPort* const port = server()->daemon()->zookeeper();
   if (port == nullptr || state()->leader == kNoNode) return;
   const zookeeper::ReplicaStatus status = port->status();

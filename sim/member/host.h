@@ -138,6 +138,7 @@ class Host final : public Supervisor {
   void OnForceRepeated();
   void OnReady();
   void CheckSessionsEnded();
+  void CheckRaisedAbove(const Issued& issued);
   void OnFailure(const absl::Status& why);
   void CheckIdentity(uint64_t cluster_id);
   void MaybeLinger();
@@ -148,6 +149,7 @@ class Host final : public Supervisor {
 
   Context& context_;
   std::function<void()> started_callback_;
+  std::optional<Issued> issued_before_start_;  // This is set if the only voter has started with the flag again.
   std::function<void()> receiving_callback_;
   uint64_t generation_ = 0;
 

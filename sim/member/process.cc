@@ -234,6 +234,17 @@ absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> Process::OpenEngine(kvsm::Di
   return kvsm::DiskDatabase::Open(simulated);
 }
 
+// The node's next start finds a term and a snapshot that none of its steps has written.
+void Process::OnOfflineElection(const runtime::LogIdentity& node) {
+  const auto checks = context_.checks.find(node.cluster);
+  if (checks != context_.checks.end()) checks->second.monitor.DiskLost(context_.world.step, node.node);
+}
+
+void Process::OnOfflineCommand(const runtime::LogIdentity& /*node*/, const std::shared_ptr<kvsm::Machine>& state,
+                               const runtime::Command& command) {
+  if (context_.before_apply != nullptr) context_.before_apply(server(), state, {&command, 1});
+}
+
 absl::Status Process::RemoveEngine(const std::string& directory) {
   return kvsm::DiskDatabase::Remove(directory, engine_options().environment);
 }

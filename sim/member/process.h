@@ -58,6 +58,9 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   runtime::Scheduler& scheduler() override { return tasks_; }
   runtime::Entropy& entropy() override { return *this; }
   std::unique_ptr<runtime::Executor> MakeExecutor() override;
+  void OnOfflineElection(const runtime::LogIdentity& node) override;
+  void OnOfflineCommand(const runtime::LogIdentity& node, const std::shared_ptr<kvsm::Machine>& state,
+                        const runtime::Command& command) override;
   void AddProcessMetrics(runtime::MetricsText& /*metrics*/) const override {}
   // Throws ProcessExit.
   [[noreturn]] void Exit() override;

@@ -96,7 +96,7 @@ class ApplyTap final : public runtime::ForwardingMachine {
       if (kind != kvsm::CommandKind::kKeepAlive || !kvsm::Parse(decoded->body, renewal)) continue;
       for (const int64_t lease : renewal.lease_ids()) context_.renewal_micros[lease] = context_.world.now;
     }
-    if (context_.before_apply != nullptr) context_.before_apply(process_.server(), commands);
+    if (context_.before_apply != nullptr) context_.before_apply(process_.server(), nullptr, commands);
   }
 
   Context& context_;

@@ -168,6 +168,19 @@ void Ledger::Follow(uint32_t server, const runtime::Command& command) {
   }
 }
 
+void Ledger::FollowRaise(const std::shared_ptr<kvsm::Machine>& state, Index next_index) {
+  const bool is_next = zxids_before_.empty() || next_index > zxids_before_.rbegin()->first;
+  if (context_.world.failed() || !is_next || state->revision() <= machine_->revision()) return;
+  const Zxid raised = state->znodes() == nullptr ? 0 : state->znodes()->zxid();
+  if (raised > zxid()) {
+    Model model(tree().nodes(), tree().sessions(), raised);
+    if (const std::string difference = FindDifference(*state->znodes(), model); !difference.empty())
+      return Fail("InheritedZnodes", "after a forced start has raised the zxid, " + difference);
+    versions_.emplace(raised, Version{std::move(model), {}});
+  }
+  CopyMachine(state);
+}
+
 // The clients of the former cluster may rely on their sessions for one more timeout.
 void Ledger::OnForced() {
   has_inherited_znodes_ = true;

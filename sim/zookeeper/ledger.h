@@ -93,6 +93,9 @@ class Ledger final : private znodes::Observer {
   // Processes a command that the member on `server` is about to apply. The command is executed only once, when the
   // first member reports it.
   void Follow(uint32_t server, const runtime::Command& command);
+  // Adopts the revision and the zxid of `state` if a forced start has raised them, and checks that its znodes are the
+  // same. A member is about to apply the command at `next_index` to `state`.
+  void FollowRaise(const std::shared_ptr<kvsm::Machine>& state, Index next_index);
   // Returns when the member on `server` last applied a command or had its leader confirmed. Requires: it has.
   int64_t confirmed_micros(uint32_t server) const { return confirmed_micros_.at(server); }
   void NoteConfirmation(uint32_t server) { confirmed_micros_[server] = context_.world.now; }

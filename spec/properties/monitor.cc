@@ -238,6 +238,11 @@ bool Monitor::Started(uint64_t step, const DiskView& disk, const State& state, c
   const bool first_start = !node.started;
   node.verified_index = first_start ? 0 : StillVerified(node, state);
   if (!CheckIdentity(watch_, node, state.id, step) || !CheckStartDisk(watch_, node, disk, state, step)) return false;
+  // An only voter commits its log by itself, so its host may have done that before this start (DiskLost).
+  const Configuration& configuration = state.configuration();
+  const bool has_committed_alone = node.any_disk && !configuration.joint() &&
+                                   configuration.voters == NodeSet{state.id} && disk.voted_for == state.id &&
+                                   disk.snapshot.last_included.term > watch_.history.newest_leader_term();
   node.id = state.id;
   node.started = node.alive = true;
   node.start = state.start;
@@ -252,7 +257,7 @@ bool Monitor::Started(uint64_t step, const DiskView& disk, const State& state, c
                        absl::StrCat("starts with a vote for ", ToString(disk.voted_for), " in term ", disk.term,
                                     " and had one for ", ToString(other)));
   }
-  if (!CheckStartLog(watch_, node, state, step, first_start) ||
+  if (!CheckStartLog(watch_, node, state, step, first_start || has_committed_alone) ||
       !CheckStartConfiguration(watch_, node, state, step, first_start)) {
     return false;
   }

@@ -104,7 +104,8 @@ class ZooKeeperClients::Parts {
   }
   std::optional<zk::Target> PickTarget(const zk::Ledger* ledger);
   static zk::PortStamp StampOf(const Host& host);
-  void BeforeApply(const Host& host, std::span<const runtime::Command> commands);
+  void BeforeApply(const Host& host, const std::shared_ptr<kvsm::Machine>& offline,
+                   std::span<const runtime::Command> commands);
   void Visit();
   void ResumeInherited();
   void CheckCutOffMembers();
@@ -139,8 +140,8 @@ void ZooKeeperClients::Parts::FollowLog() {
     if (!decoded.has_value() || decoded->kind != kvsm::CommandKind::kZnodes) return DescribeCommand(command);
     return "ZooKeeper {" + zk::DescribeBatch(decoded->body) + "}";
   };
-  context_.before_apply = [this](uint32_t server, std::span<const runtime::Command> commands) {
-    BeforeApply(fleet_[server], commands);
+  context_.before_apply = [this](uint32_t server, const auto& offline, std::span<const runtime::Command> commands) {
+    BeforeApply(fleet_[server], offline, commands);
   };
   context_.on_leader_confirmed = [this](uint32_t server) {
     if (fleet_[server].cluster() != nullptr) LedgerOf(*fleet_[server].cluster()).NoteConfirmation(server);
@@ -206,7 +207,8 @@ zk::PortStamp ZooKeeperClients::Parts::StampOf(const Host& host) {
   return std::pair(host.process()->id(), statistics.connections_dropped);
 }
 
-void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runtime::Command> commands) {
+void ZooKeeperClients::Parts::BeforeApply(const Host& host, const std::shared_ptr<kvsm::Machine>& offline,
+                                          std::span<const runtime::Command> commands) {
   // This check skips some hosts. A process that the simulator has killed keeps running until its current task ends,
   // but what it applies has no effect. A member that is expected to refuse to start does not have the cluster's
   // state.
@@ -216,7 +218,7 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
   }
   ClusterRecord& cluster = *host.cluster();
   zk::Ledger& ledger = LedgerOf(cluster);
-  const std::shared_ptr<kvsm::Machine> store = host.store();
+  const std::shared_ptr<kvsm::Machine> store = offline != nullptr ? offline : host.store();
   if (!ledger.has_begun()) {
     LOCKSTEP_CHECK(store != nullptr);
     // A cluster that has applied no command passes on what it has inherited.
@@ -229,6 +231,7 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
       ledger.Inherit(store, heir->parent == nullptr ? nullptr : &LedgerOf(*heir->parent));
     }
   }
+  if (cluster.forced_starts > 0 && store != nullptr) ledger.FollowRaise(store, commands.front().index);
   if (cluster.forced_starts > 1) ledger.NoteRepeatedForce();
   for (const runtime::Command& command : commands) {
     ledger.Follow(host.number(), command);
@@ -238,7 +241,7 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
   }
   if (host.was_ready()) ledger.CheckInheritedUpTo(cluster.inherited_zxid);
   cluster.newest_zxid = ledger.zxid();
-  if (store == nullptr || store->is_applying()) return;
+  if (store == nullptr || offline != nullptr || store->is_applying()) return;
 
   // The state of a member is compared with the model whenever it has been loaded from a disk or a snapshot.
   const runtime::Daemon& daemon = *host.server()->daemon();

@@ -26,8 +26,7 @@ constexpr Method kMemberRemove{"/etcdserverpb.Cluster/MemberRemove", "/v3/cluste
 constexpr Method kMemberPromote{"/etcdserverpb.Cluster/MemberPromote", "/v3/cluster/member/promote"};
 constexpr Method kSnapshot{.grpc_name = "/etcdserverpb.Maintenance/Snapshot",
                            .json_path = "/v3/maintenance/snapshot",
-                           .kind = Method::Kind::kWholeStream,
-                           .requires_leader = true};
+                           .kind = Method::Kind::kWholeStream};
 
 // A restored member logs twice per second which peers it is waiting for. This wait is long enough for it to do so.
 constexpr int64_t kRefusalReportMicros = 1'200'000;
@@ -69,6 +68,7 @@ ClusterRecord& Operator::AddCluster(const ClusterRecord& parent) {
   ClusterRecord& cluster = context_.clusters.emplace_back();
   cluster.number = context_.clusters.size() - 1;
   cluster.parent = &parent;
+  cluster.issued_before = context_.IssuedSoFar();
   return cluster;
 }
 
@@ -288,7 +288,9 @@ void Operator::Restore() {
   }
   if (context_.tuning.zookeeper_servers != 0 && choices.Below(3) == 2) return ImportFromZooKeeper(servers);
   const auto backup = std::make_shared<Backup>();
-  backup->options.bump_revision = choices.Below(2) != 0 ? 1000 : 0;
+  const uint64_t request = choices.Below(4);
+  backup->options.bump_revision = request == 2 ? 1000 : 0;
+  backup->options.keep_revision = request == 3;
   backup->options.skip_hash_check = choices.Below(4) == 3;
   const std::string prefix = absl::StrCat("imported/", context_.clusters.size(), "/");
   const bool imports = !context_.tuning.backups_are_images && choices.Below(2) != 0;
@@ -302,7 +304,12 @@ void Operator::Restore() {
   const auto origin = std::make_shared<Origin>();
   backup_.RetryOnMember("a backup is saved", [this, backup, origin](const Host& host, Procedure::Done done) {
     *origin = {host.cluster(), host.cluster()->newest_revision, host.cluster()->newest_zxid};
-    const auto store = [backup](const std::vector<etcdserverpb::SnapshotResponse>& parts) {
+    const auto store = [this, backup,
+                        acknowledged = origin->revision](const std::vector<etcdserverpb::SnapshotResponse>& parts) {
+      if (const int64_t revision = parts.front().header().revision(); revision < acknowledged) {
+        world_.Fail("BackupComplete", kNoNode,
+                    absl::StrCat("a backup has revision ", revision, ", but ", acknowledged, " had been acknowledged"));
+      }
       for (const etcdserverpb::SnapshotResponse& part : parts) backup->bytes += part.blob();
     };
     backup_.Call<etcdserverpb::SnapshotResponse>(host, kSnapshot, etcdserverpb::SnapshotRequest(), Error::kNone,
@@ -314,6 +321,7 @@ void Operator::Restore() {
     ClusterRecord& cluster = AddCluster(*origin->cluster);
     cluster.inherited_revision = origin->revision;
     cluster.inherited_zxid = origin->zxid;
+    if (imports || request >= 2) cluster.issued_before.reset();
     InstallRestored(servers, std::vector<std::shared_ptr<const Backup>>(servers.size(), backup));
     if (imports) CheckImportedKeys(prefix, wal.keys);
     if (backup->options.bump_revision != 0) CheckBumpedOver(origin->revision + backup->options.bump_revision - 1);
@@ -328,12 +336,14 @@ void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
   std::vector<std::shared_ptr<const Backup>> backups;
   backups.reserve(servers.size());
   for (zookeeper::files::ServerFiles& files : source.servers) {
-    const runtime::RestoreOptions options{.bump_revision = bump, .zookeeper_data_log_dir = files.options.data_log_dir};
+    const runtime::RestoreOptions options{
+        .bump_revision = bump, .skip_hash_check = lacks_writes, .zookeeper_data_log_dir = files.options.data_log_dir};
     backups.push_back(std::make_shared<const Backup>(Backup{.options = options, .zookeeper = std::move(files)}));
   }
   BeginProcedure();
   AddCluster(context_.clusters.back()).imported_znodes = source.znodes;
   context_.clusters.back().import_lacks_writes = lacks_writes;
+  if (!lacks_writes || bump != 0) context_.clusters.back().issued_before.reset();
   InstallRestored(servers, backups);
   procedure_.Do([this] { context_.Reach(Goal::kZooKeeperImported); });
 }

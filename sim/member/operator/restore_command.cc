@@ -34,7 +34,8 @@ absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const
 Backup WithDamage(Backup backup, Choices& choices) {
   backup.options.skip_hash_check = false;
   if (backup.zookeeper.has_value()) {
-    DamageZooKeeperFiles(choices, *backup.zookeeper);
+    // A log with a gap needs no further damage.
+    if (!backup.zookeeper->lacks_writes) DamageZooKeeperFiles(choices, *backup.zookeeper);
   } else if (backup.etcd_wal.empty()) {
     backup.bytes[choices.Below(backup.bytes.size())] ^= 1;
   } else {
@@ -59,7 +60,9 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
         [&](const std::string& path, bool skip_hash_check,
             const runtime::RestoreContext& context) -> absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> {
       if (mistake == Mistake::kMissingBackup) return absl::NotFoundError(path + ": No such file or directory");
-      if (backup.zookeeper.has_value()) return OpenZooKeeperFiles(context_, server_, *backup.zookeeper, context);
+      if (backup.zookeeper.has_value()) {
+        return OpenZooKeeperFiles(context_, server_, *backup.zookeeper, skip_hash_check, context);
+      }
       if (!backup.etcd_wal.empty()) return OpenEtcdDirectory(backup, context);
       return runtime::ReadBackup(path, runtime::FileInput::Of(backup.bytes), skip_hash_check, context);
     };

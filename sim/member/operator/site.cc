@@ -190,23 +190,14 @@ class MemberSite final : public careless::Site {
         });
   }
 
-  // Unless the call requires a leader, the backup need only have what its member had.
   void BackUp(const Completion& done) {
     const auto backup = std::make_shared<SavedBackup>(SavedBackup{"", ledger().Owed()});
-    SiteHost& host = PickServer();
-    HttpCall call = CallTo(host);
-    const bool requires_leader = world_.choices.Below(2) == 0;
-    if (requires_leader) call.headers["hasleader"] = "true";
-    const auto keep_held = [backup, &host, requires_leader] {
-      if (!requires_leader)
-        std::erase_if(backup->writes, [&host](uint64_t w) { return !host.note().held.contains(w); });
-    };
-    keep_held();
+    HttpCall call = CallTo(PickServer());
+    if (world_.choices.Below(2) == 0) call.headers["hasleader"] = "true";
     Send<etcdserverpb::SnapshotResponse>(
         std::move(call), "Maintenance/Snapshot", etcdserverpb::SnapshotRequest(),
         [backup](const auto& part) { backup->bytes += part.blob(); },
-        [this, backup, keep_held, done](const absl::Status& status) {
-          keep_held();
+        [this, backup, done](const absl::Status& status) {
           if (status.ok()) backups_.push_back(*backup);
           done(status);
         });

@@ -271,13 +271,23 @@ class WrongFiles {
     return crashes_older;
   }
 
-  // A member that has restarted alone has applied nothing of its log, and its backup must have all of it.
+  // A member that has restarted alone cannot know what it lacks. Its refusal names the way to save what it has.
   void BackUpAlone() {
     const std::string key = last_key_;
+    if (voters_.size() >= 3 && !Serve(Others())) return;
+    StopAll();
     if (!Starts("its newest files, alone", newest().Clone())) return;
-    const absl::StatusOr<std::string> backup = save_(*host_);
-    // The disk engine's cache limits such a backup (docs/operations/backup.md).
-    if (host_->line().uses_disk_engine && absl::StrContains(backup.status().message(), "does not fit")) return;
+    absl::StatusOr<std::string> backup = save_(*host_);
+    if (backup.ok())
+      return context_.world.Fail("BackupComplete", {host_->number(), 0},
+                                 "a member that reaches no majority saves a backup, which may lack " + last_key_);
+    if (absl::StrContains(backup.status().message(), "--force-new-cluster")) {
+      site_.ledger().Diverge({}, "the other members are given up");
+      host_->line().forces_new_cluster = true;
+      if (!Starts("its newest files, with --force-new-cluster", newest().Clone()) || !Applies(*host_, key))
+        return context_.world.Fail("RemedyWorks", {host_->number(), 0}, "the forced member does not serve " + key);
+      backup = save_(*host_);
+    }
     if (!backup.ok())
       return context_.world.Fail("RemedyWorks", {host_->number(), 0},
                                  "no backup without a majority: " + backup.status().ToString());

@@ -79,18 +79,20 @@ void DamageZooKeeperFiles(Choices& choices, zookeeper::files::ServerFiles& serve
 
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenZooKeeperFiles(Context& context, uint32_t server,
                                                                             const zk_files::ServerFiles& files,
+                                                                            bool skip_hash_check,
                                                                             const runtime::RestoreContext& restore) {
   World& world = context.world;
   std::string findings;
   auto image = runtime::ReadZooKeeperDirectory(
-      zk_files::MemoryFileSystem(files.contents), files.options.data_dir, /*skip_hash_check=*/false,
+      zk_files::MemoryFileSystem(files.contents), files.options.data_dir, skip_hash_check,
       {restore.files, restore.progress, CollectFindings(findings), restore.zookeeper_data_log_dir, restore.settings});
   if (!image.ok()) return image;
   context.Log(server, findings);
   const auto fail = [&](const std::string& why) {
     world.Fail("ImportReported", {server, 0}, why + ", but the import reports " + findings);
   };
-  if (dynamic_cast<const runtime::ForeignImage&>(**image).is_complete() == files.lacks_writes) {
+  if (dynamic_cast<const runtime::ForeignImage&>(**image).is_complete() == files.lacks_writes ||
+      findings.contains("needs --skip-hash-check") != files.lacks_writes) {
     fail(files.lacks_writes ? "the log lacks transactions" : "the log is complete");
   }
   const bool is_racing = world.choices.Below(2) == 1;

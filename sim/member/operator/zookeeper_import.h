@@ -28,6 +28,7 @@ void DamageZooKeeperFiles(Choices& choices, zookeeper::files::ServerFiles& serve
 // Reads `files` for a restore on `server`. Checks that a loss is reported, and that a dry run agrees with the import.
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenZooKeeperFiles(Context& context, uint32_t server,
                                                                             const zookeeper::files::ServerFiles& files,
+                                                                            bool skip_hash_check,
                                                                             const runtime::RestoreContext& restore);
 
 }  // namespace lockstep::sim::member
