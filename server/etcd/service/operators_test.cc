@@ -170,6 +170,30 @@ TEST_F(OperatorsTest, StatusOfANewMemberHasEveryField) {
   EXPECT_TRUE(status.has_downgradeinfo());
 }
 
+TEST_F(OperatorsTest, StatusShowsADowngradeUntilItIsCancelled) {
+  using etcdserverpb::DowngradeRequest;
+  cluster.clock().Advance(1'000'000);
+  for (const bool is_enabled : {true, false}) {
+    DowngradeRequest request;
+    request.set_action(is_enabled ? DowngradeRequest::ENABLE : DowngradeRequest::CANCEL);
+    request.set_version("4");
+    etcdserverpb::DowngradeResponse response;
+    ASSERT_EQ(Ask(leader, "Maintenance/Downgrade", request, &response), RpcStatus());
+    etcdserverpb::StatusResponse status;
+    ASSERT_TRUE(Ask(leader, "Maintenance/Status", etcdserverpb::StatusRequest(), &status).ok());
+    EXPECT_EQ(status.downgradeinfo().enabled(), is_enabled);
+    EXPECT_EQ(status.downgradeinfo().targetversion(), is_enabled ? "4" : "");
+  }
+}
+
+TEST_F(OperatorsTest, ASnapshotNamesTheStorageVersion) {
+  const auto stream = cluster.Begin(leader, "/etcdserverpb.Maintenance/Snapshot");
+  stream->Write("");
+  etcdserverpb::SnapshotResponse piece;
+  ASSERT_TRUE(cluster.Next(*stream, &piece));
+  EXPECT_EQ(piece.version(), "3.7.0");
+}
+
 TEST_F(OperatorsTest, AlarmsAreRaisedListedAndDisarmed) {
   etcdserverpb::AlarmRequest alarm;
   alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);

@@ -133,7 +133,7 @@ class SnapshotStream final : public RpcStream {
     etcdserverpb::SnapshotResponse response;
     response.set_blob(piece);
     response.set_remaining_bytes(remaining);
-    response.set_version(context_.options.version);
+    response.set_version(MinorVersionOf(context_.options.version));
     call_->Send(revision_, response);
   }
   void Sum(const std::string& piece) {
