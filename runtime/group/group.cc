@@ -309,7 +309,6 @@ absl::Status Group::StartDriver() {
   data_.stored = {};
   rollback_detector_->Guard({*driver_, founder_->record(), host_.entropy, FirstElectionMicros(options),
                              options_.unsafe_may_vote_twice, records_ != nullptr && records_->is_survivor(),
-                             options_.goes_on_from_copies && records_ == nullptr,
                              kSoleVoterTimeouts * options.election_timeout_micros});
 
   const auto change = [this](const ConfigurationChange& wanted, AnswerDone done) {

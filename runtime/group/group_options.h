@@ -56,10 +56,6 @@ struct GroupOptions {
   // others whether it has lost an earlier disk. If it has, it may vote twice in a term, and acknowledged writes may be
   // lost.
   bool unsafe_may_vote_twice = false;
-  // If true, a cluster whose members are all started on copies from different moments goes on from the newest one, if
-  // that can be shown to include the others. Later writes are lost. Otherwise each older copy stops, as it does if
-  // any member has this option off. It has no effect on a group that shares its log with others.
-  bool goes_on_from_copies = false;
   // This option recovers from the permanent loss of a majority. On the surviving node, put the old cluster's id here,
   // and set the `cluster` option to a new id. The node becomes the only member of the new cluster, and keeps its whole
   // log. Writes that the lost members acknowledged and the survivor never received are gone. The option is ignored once

@@ -146,8 +146,6 @@ void SayPlan(const RecoveryPlan& plan, const std::vector<Inspection>& all) {
   for (const NodeId member : plan.unseen) {
     Say("  No directory here is known to be that of member ", HexId(member), ".");
   }
-  if (plan.goes_on_from_copies)
-    Say("  Others are older copies. Start all members: they go on from the newest, without any later writes.");
   if (plan.has_majority_with_unseen) {
     Say(plan.has_majority ? "  A majority is usable, so the cluster can go on."
                           : "  If the other members are usable, start them, and the cluster can go on.");

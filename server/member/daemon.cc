@@ -260,8 +260,6 @@ absl::Status Daemon::OpenNode() {
   options.application_version = settings_.cluster_version_max;
   if (record.is_founder) options.founding = FoundingConfiguration(settings_, record);
   options.unsafe_may_vote_twice = settings_.may_vote_twice;
-  // ZooKeeper's sessions must not outlive a loss of writes, and only --force-new-cluster ends them.
-  options.goes_on_from_copies = !record.has_znodes;
   options.directory = settings_.data_dir + "/member";
   options.listen_address = settings_.listen_peers.front().address;
   options.announced_address = ParseUrl(settings_.peer_urls.front())->address;

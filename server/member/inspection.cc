@@ -122,7 +122,8 @@ class Inspector {
     result_.roster = roster::Decode(env_.ReadFile(node + "testimonies").value_or("")).value_or(roster::Roster());
     if (result_.roster.owner == self) result_.committed = result_.roster.Find(self).heard.committed;
     if (const auto why = env_.ReadFile(node + "refused"); why.ok()) return absl::DataLossError(*why);
-    if (result_.last.index >= result_.committed) return absl::OkStatus();
+    if (result_.last.index >= result_.committed)
+      return result_.roster.owner == self ? roster::CheckFloor(result_.roster, result_.last) : absl::OkStatus();
     return absl::DataLossError(
         absl::StrCat("the log is an older copy: this member had committed entry ", result_.committed));
   }

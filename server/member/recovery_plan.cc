@@ -5,7 +5,6 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/group/bootstrap/census.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -26,7 +25,8 @@ bool HasForgotten(const Inspection& member, const Inspection& witness) {
 
 // Returns true if `member` was stopped as an older copy after it had gone on to pass `witness`.
 bool HasOvertaken(const Inspection& member, const Inspection& witness) {
-  return !member.refusal.ok() && !census::IsBelow(member.last, witness.last) && HasForgotten(member, witness);
+  const bool has_passed = std::tie(member.last.term, member.last.index) >= std::tie(witness.last.term, witness.last.index);
+  return !member.refusal.ok() && has_passed && HasForgotten(member, witness);
 }
 
 // Returns true if the two logs have different committed entries, as far as terms, kinds and sizes show.
@@ -85,48 +85,14 @@ void AddSteps(RecoveryPlan& plan) {
   plan.forced.insert(plan.forced.end(), learners.begin(), learners.end());
 }
 
-// Returns true if the members would pass a census (census.h) on these directories, none of which is refused yet.
-bool PassCensus(const Configuration& members, const std::vector<Inspection*>& directories) {
-  std::map<NodeId, census::Standing> standings;
-  for (const Inspection* each : directories) {
-    const NodeId id = each->record->self;
-    if (!members.IsMember(id) || !each->has_data || !each->refusal.ok() || each->last.index != each->log.last_index())
-      return false;
-    if (each->record->has_znodes) return false;
-    census::Standing standing = census::StandingOf(each->log, each->committed, each->roster);
-    standing.is_checked = true;
-    standing.is_older = each->roster.rollback.is_waiting;
-    for (const Inspection* witness : directories) {
-      if (!HasForgotten(*each, *witness)) continue;
-      if (!roster::HasKnownDisk(id, each->roster, witness->record->self, witness->roster)) return false;
-      standing.is_older = true;
-    }
-    if (!standings.emplace(id, std::move(standing)).second) return false;
-  }
-  const absl::StatusOr<LogPosition> floor = census::FindFloor(members, standings);
-  // A member that an earlier census has excused keeps that floor.
-  return floor.ok() && members.voters.size() > 1 && std::ranges::none_of(directories, [&floor](const Inspection* each) {
-           return census::IsBelow(*floor, each->roster.rollback.floor);
-         });
-}
-
-// Returns an error if `directory` is an older copy that would stop, or would wait for ever.
+// Returns an error if `directory` is an older copy that would stop.
 absl::Status CheckNotOlder(const Inspection& directory, const std::vector<Inspection*>& directories) {
   for (const Inspection* witness : directories) {
     if (!HasForgotten(directory, *witness)) continue;
     return absl::DataLossError(
         absl::StrCat("it is empty or an older copy: ", witness->directory, " has seen this member with newer files"));
   }
-  const roster::Rollback& rollback = directory.roster.rollback;
-  if (rollback.is_waiting)
-    return absl::DataLossError("it is an older copy, which waits until it can compare its files with all members'");
-  const auto can_lead = [&rollback](const Inspection* each) {
-    return each->refusal.ok() &&
-           (each->stage == Inspection::Stage::kRunning || !census::IsBelow(each->last, rollback.floor));
-  };
-  if (std::ranges::any_of(directories, can_lead)) return absl::OkStatus();
-  return absl::DataLossError(
-      absl::StrCat("it is an older copy, which waits for the member that has entry ", rollback.floor.index));
+  return absl::OkStatus();
 }
 
 RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
@@ -149,12 +115,10 @@ RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
   if (members.voters.empty()) {
     for (const auto& [id, address] : directories.front()->record->addresses) members.voters.insert(id);
   }
-  plan.goes_on_from_copies = plan.diverged.empty() && PassCensus(members, directories);
   NodeSet seen;
   NodeSet working;
   for (Inspection* directory : directories) {
-    if (directory->refusal.ok() && !plan.goes_on_from_copies)
-      directory->refusal = CheckNotOlder(*directory, directories);
+    if (directory->refusal.ok()) directory->refusal = CheckNotOlder(*directory, directories);
     // Members of two histories stop each other, so they form no majority.
     if (directory->refusal.ok() && std::ranges::contains(plan.diverged, directory))
       directory->refusal = absl::DataLossError("it has committed other entries than " + plan.newest->directory);

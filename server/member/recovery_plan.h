@@ -35,8 +35,6 @@ struct RecoveryPlan {
   std::vector<const Inspection*> usable;
   std::vector<const Inspection*> unusable;
   std::vector<NodeId> unseen;  // No directory of these members was inspected.
-  // Most directories are older copies. Once all members run, they go on from `newest`.
-  bool goes_on_from_copies = false;
   // Without a majority, --force-new-cluster on `newest` is the only way back.
   bool has_majority = false;
   bool has_majority_with_unseen = false;

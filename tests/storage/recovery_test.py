@@ -95,17 +95,18 @@ class RecoveryTest(MemberTest):
         for member in members:
             shutil.rmtree(member.directory)
             (self.scratch / f'{member}.copy').rename(member.directory)
-        self.assertIn('they go on from the newest', self.inspect(members))
-        for member in members[:2]:
-            member.launch()
-        wait_for(lambda: 'This one waits for node 3' in members[0].log(), 'the oldest copy to wait')
-        members[2].launch()
-        self.assert_serve(members, 15)
-        self.assertIn('going on from copies', members[0].log())
+        advice = self.inspect(members)
+        self.assertIn('--force-new-cluster', advice)
         for member in members:
-            member.kill()
-        self.start_all(members).fill(1, 'new')
-        self.assert_serve(members, 16)
+            member.launch()
+        for member in members[:2]:
+            wait_for(lambda: not member.is_running(), 'the older copy to stop')
+            self.assertIn('these files are an older copy', member.log())
+        for member in members:
+            wait_for(lambda: '--force-new-cluster' in member.log(), 'the advice')
+        members[2].stop()
+        self.follow(advice, members)
+        self.assert_serve(members, 15)
 
     def test_a_failed_snapshot_fails_the_defragmentation_and_the_health_check(self):
         member = self.member('memory').start()

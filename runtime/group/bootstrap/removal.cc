@@ -2,14 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cstddef>
 #include <cstdint>
-#include <ranges>
-#include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
+#include "runtime/group/bootstrap/number_line.h"
 #include "runtime/group/bootstrap/sole_voter.h"
 
 namespace lockstep::runtime::removal {
@@ -38,10 +34,9 @@ std::string EncodeAbsence(const State& state, const roster::Roster& mine, NodeId
 // terms or entries prove nothing, because a learner may have them from an older copy of a former sole voter.
 absl::Status CheckAbsence(const State& state, const roster::Roster& mine, NodeId source, std::string_view absence) {
   if (!IsSoleVoter(state) || !state.configuration().IsMember(source)) return absl::OkStatus();
-  const std::vector<std::string> words = absl::StrSplit(std::string(absence), ' ');
+  const std::string line = absl::StrCat(" ", std::string(absence), "\n");
   std::array<uint64_t, 4> numbers{};
-  const auto parse = [&](size_t i) { return absl::SimpleAtoi(words[i], &numbers[i]); };
-  if (words.size() != numbers.size() || !std::ranges::all_of(std::views::iota(0UZ, numbers.size()), parse))
+  if (std::string_view rest = line; !TakeLine(rest, "", numbers) || !rest.empty())
     return absl::InvalidArgumentError(absl::StrCat("the handshake of node ", ToString(source), " is malformed"));
   const auto [group, identity, index, last_term] = numbers;
   if (group == 0 || group != mine.group || identity != mine.Find(state.id).identity.value) return absl::OkStatus();

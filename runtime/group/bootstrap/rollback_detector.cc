@@ -104,6 +104,7 @@ void RollbackDetector::Guard(const Guarded& guarded) {
   roster::Adopt(roster_, state.id, own);
   roster_.members[state.id].heard.committed = committed;
   if (state.log.last_index() < committed) Refuse(OlderLogError(state.log.last_index(), committed));
+  if (const absl::Status status = roster::CheckFloor(roster_, state.last_log()); is_own && !status.ok()) Refuse(status);
   for (const auto& [founder, disk] : founding.disks) {
     roster::Identity& known = roster_.members[founder].identity;
     if (known.value == 0) known = {disk, false};
@@ -119,11 +120,6 @@ void RollbackDetector::Guard(const Guarded& guarded) {
   at_start_ = roster::Extent{state.current_term, state.log.last_index()};
   // If the operator accepts that this node may have forgotten, the peers must not hold its earlier runs against it.
   if (may_vote_twice_) roster_.runs.clear();
-  if (may_vote_twice_) roster_.rollback = {};
-  takes_census_ = guarded.takes_census;
-  if (roster_.rollback.is_waiting) phase_ = Phase::kWaiting;
-  if (roster_.rollback.is_waiting && (!takes_census_ || state.configuration().voters.size() < 2))
-    GiveUpCensus("this node cannot compare its files with others");
   nonce_ = std::max<uint64_t>(1, guarded.entropy.Draw());
   roster::BeginRun(roster_, nonce_, may_vote_twice_ ? kCoversEveryPosition : *at_start_);
   // A new replica on a shared log has nothing to forget, so it saves its roster only when it meets a peer.
@@ -138,7 +134,7 @@ void RollbackDetector::Guard(const Guarded& guarded) {
 // ---- Raft messages -------------------------------------------------------------------------------------
 
 bool RollbackDetector::Admits(NodeId peer) {
-  if (refused_ || phase_ != Phase::kTakingPart) return false;
+  if (refused_) return false;
   Contact& contact = contacts_[peer];
   if (contact.needs_answer || !contact.is_admitted) {
     // The first release has no handshake.
@@ -160,10 +156,7 @@ absl::Status RollbackDetector::CheckAdmitted(NodeId peer) {
 // this node has forgotten could win its vote before a member that has seen it answers.
 bool RollbackDetector::Passes(NodeId peer, const Message& message) {
   if (!Admits(peer)) return false;
-  if (takes_census_) WatchProgress();
-  const auto* const request = std::get_if<RequestVote>(&message.body);
-  if (request != nullptr && census::IsBelow(request->last_log, roster_.rollback.floor)) return false;
-  if (!patience_timer_.is_set() || request == nullptr) return true;
+  if (!patience_timer_.is_set() || !std::holds_alternative<RequestVote>(message.body)) return true;
   const State& state = host_.state();
   const auto has_answered = [&](NodeId member) { return member == state.id || Admits(member); };
   return state.leader != kNoNode || std::ranges::all_of(state.configuration().Members(), has_answered);
@@ -176,14 +169,6 @@ bool RollbackDetector::DefersElection() {
     const Contact& contact = contacts_[learner];
     return !contact.was_admitted && !contact.was_lost && contact.objection.ok();
   });
-}
-
-// A census needs to know in which terms the members have seen each other, so a new term is reported at once.
-void RollbackDetector::WatchProgress() {
-  const State& state = host_.state();
-  if (!HasTakenPart()) return;
-  const bool is_reported = reported_.term == state.current_term && reported_.index != 0;
-  if (!is_reported && roster::PositionOf(state).index != 0) poll_timer_.Set(0, [this] { Poll(); });
 }
 
 void RollbackDetector::Send(Envelope envelope) {
@@ -225,11 +210,9 @@ void RollbackDetector::Poll() {
   for (auto& [peer, contact] : contacts_) contact.was_asked = false;
   for (const NodeId member : state.configuration().Members()) {
     if (member == state.id) continue;
-    const bool asks = contacts_[member].needs_answer || phase_ != Phase::kTakingPart;
+    const bool asks = contacts_[member].needs_answer;
     if (asks || has_news) Greet(member, asks);
   }
-  EndExcuseIfCaughtUp();
-  ContinueCensus();
   if (polls_until_save_ > 0) --polls_until_save_;
   if (polls_until_save_ == 0) Save();
 }
@@ -241,7 +224,6 @@ void RollbackDetector::LearnAsLeader() {
   Learn(state, positions);
   for (const auto& [peer, position] : positions) {
     const bool was_known = roster_.Find(peer).identity.value != 0;
-    if (takes_census_ && position.term > roster_.Find(peer).seen.term) polls_until_save_ = 0;
     if (!roster::Record(roster_, peer, contacts_[peer].identity, position)) continue;
     unsaved_ = true;
     if (!was_known && contacts_[peer].identity.value != 0) polls_until_save_ = 0;
@@ -282,19 +264,11 @@ void RollbackDetector::Save() {
   unsaved_ = false;
   polls_until_save_ = kPollsPerSave;
   const bool has_run = !roster_.runs.empty() && roster_.runs.back().id.nonce != 0;
-  const bool has_excuse = phase_ == Phase::kStoringExcuse;
-  Store(roster_, nullptr, [this, has_run, has_excuse](const absl::Status& status) {
+  Store(roster_, nullptr, [this, has_run](const absl::Status& status) {
     unsaved_ = unsaved_ || !status.ok();
-    if (status.ok() && has_excuse && !unsaved_ && phase_ == Phase::kStoringExcuse) phase_ = Phase::kHolding;
     // The next poll reports the position again, now with its run.
     if (status.ok() && has_run && !std::exchange(has_stored_run_, true)) reported_ = {};
   });
-}
-
-void RollbackDetector::SaveAtOnce() {
-  unsaved_ = true;
-  polls_until_save_ = 0;
-  Save();
 }
 
 void RollbackDetector::Store(const roster::Roster& roster, std::function<absl::Status()> prepare,

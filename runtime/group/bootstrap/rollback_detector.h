@@ -22,7 +22,6 @@
 #include "runtime/clock.h"
 #include "runtime/files.h"
 #include "runtime/group/bootstrap/acknowledged_position.h"
-#include "runtime/group/bootstrap/census.h"
 #include "runtime/group/bootstrap/position_store.h"
 #include "runtime/group/bootstrap/roster.h"
 #include "runtime/lifetime.h"
@@ -46,7 +45,6 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   };
   // `refused` is called if this node has forgotten its promises; the node must then stop. It is called at most once,
   // and never from within a method of Peers. `news` is called if this node refuses another one, or its roster is lost.
-  // During a census, it gets DataLoss with what this node waits for, and Aborted once the node has been excused.
   struct Callbacks {
     std::function<void(const absl::Status&)> refused;
     std::function<void(const absl::Status&)> news;
@@ -63,7 +61,6 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
     int64_t patience_micros = 0;
     bool may_vote_twice = false;  // See GroupOptions::unsafe_may_vote_twice.
     bool is_survivor = false;     // See Roster::is_survivor.
-    bool takes_census = false;    // See GroupOptions::goes_on_from_copies.
     // A sole voter needs no vote, so it waits up to this long for the rosters of the learners that may be running.
     int64_t sole_voter_patience_micros = 0;
   };
@@ -105,15 +102,6 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
     bool was_lost = false;     // A connection to the peer has failed, or could not be made.
     roster::Identity identity;
     absl::Status objection;
-    std::optional<census::Standing> announced;  // The peer's last note has been this standing.
-    std::optional<census::Standing> standing;   // This standing has come directly before the peer's last roster.
-  };
-  // An older copy goes through these phases in a census. It admits nobody until it is back in the first one.
-  enum class Phase : uint8_t {
-    kTakingPart,
-    kWaiting,
-    kStoringExcuse,
-    kHolding,  // If the cluster went on now, a member that still waits would have to stop.
   };
 
   void Receive(Envelope envelope) override;
@@ -133,19 +121,6 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   void SendPosition(NodeId dest, std::string_view prefix);
   void ReceiveNote(NodeId source, std::string_view bytes);
   void Hear(NodeId source, const roster::Roster& theirs);
-  void WatchProgress();
-  void SaveAtOnce();
-
-  // rollback_census.cc has these methods.
-  bool HasTakenPart();
-  census::Standing OwnStanding();
-  void NoteClaims(const roster::Entry& known);
-  // Returns true if this node, which `source` has shown to be older, waits for a census instead of stopping.
-  bool BeginCensus(NodeId source, const roster::Roster& theirs, const absl::Status& why);
-  void ContinueCensus();
-  void Excuse(LogPosition floor);
-  void GiveUpCensus(std::string_view why);
-  void EndExcuseIfCaughtUp();
   void SayRefused(NodeId dest);
 
   const Host host_;
@@ -167,12 +142,6 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   bool is_inheriting_ = false;  // The node admits nobody while it stores an ancestry.
   uint64_t nonce_ = 0;          // The current run gets this nonce when it admits a peer.
   bool has_stored_run_ = false;
-  bool takes_census_ = false;
-  bool has_taken_part_ = false;  // The node has known a leader, or has campaigned, since its start.
-  Phase phase_ = Phase::kTakingPart;
-  std::string accusation_ = "these files are an older copy, as an earlier start has found";
-  std::string awaited_;    // The last news has said that this node waits for this.
-  roster::Extent claims_;  // No roster that has arrived knows this node beyond this extent.
   Timer poll_timer_;
   Timer refuse_timer_;
   Lifetime lifetime_;

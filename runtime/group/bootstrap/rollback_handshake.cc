@@ -1,5 +1,4 @@
 // This file has the methods of RollbackDetector that exchange rosters with a peer, and decide whether to admit it.
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,9 +21,6 @@ constexpr std::string_view kPositionRequest = "?";
 constexpr std::string_view kPositionResponse = "!";
 // Earlier releases skip the empty line and answer. This release ignores the message, and answers the roster instead.
 constexpr std::string_view kPositionRequestToEarlierRelease = "?\n";
-// The payload is the sender's standing. It precedes each roster until the sender has taken part. The prefix makes
-// releases without a census ignore it.
-constexpr std::string_view kStanding = "?\nstanding, format 1: ";
 // The payload is the result of removal::EncodeAbsence. The prefix makes earlier releases ignore it.
 constexpr std::string_view kAbsence = "?\nabsence, format 1: ";
 
@@ -39,10 +35,6 @@ void RollbackDetector::Greet(NodeId dest, bool asks) {
   if (removal::HasRemoved(state, roster_, dest)) {
     host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
                          std::string(kAbsence) + removal::EncodeAbsence(state, roster_, dest));
-  }
-  if (takes_census_ && !HasTakenPart()) {
-    host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
-                         std::string(kStanding) + census::Encode(OwnStanding()));
   }
   roster::Roster told{.group = roster_.group, .replaces = roster_.replaces, .ancestry = roster_.ancestry};
   for (const auto& [node, entry] : roster_.members) {
@@ -66,12 +58,6 @@ void RollbackDetector::SendPosition(NodeId dest, std::string_view prefix) {
 }
 
 void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
-  std::optional<census::Standing> standing = std::exchange(contacts_[source].announced, std::nullopt);
-  if (bytes.starts_with(kStanding)) {
-    if (auto told = census::Decode(bytes.substr(kStanding.size())); told.ok())
-      contacts_[source].announced = *std::move(told);
-    return;
-  }
   if (bytes.starts_with(kAbsence)) {
     const absl::Status verdict = removal::CheckAbsence(host_.state(), roster_, source, bytes.substr(kAbsence.size()));
     if (absl::IsInvalidArgument(verdict)) callbacks_.news(verdict);
@@ -82,8 +68,6 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
   if (bytes.empty() || refused_ || is_inheriting_ || bytes.starts_with(kPositionRequestToEarlierRelease)) return;
   if (bytes == kSuperseded && callbacks_.superseded != nullptr) return callbacks_.superseded(source);
   if (bytes[0] == kRefused) {
-    if (phase_ == Phase::kWaiting && host_.state().configuration().IsMember(source))
-      GiveUpCensus(absl::StrCat("node ", ToString(source), " has stopped"));
     return callbacks_.news(absl::DataLossError(absl::StrCat(
         "node ", ToString(source), " was started with an older copy of its files or without them, and has stopped")));
   }
@@ -94,7 +78,6 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
   }
   LearnAsLeader();
   const bool was_admitted = contacts_[source].is_admitted;
-  contacts_[source].standing = std::move(standing);
   Hear(source, *theirs);
   if (refused_) return;
   if (absl::IsAborted(contacts_[source].objection) && callbacks_.superseded != nullptr)
@@ -105,7 +88,6 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
   if (bytes.starts_with(kPositionRequest)) return SendPosition(source, kPositionResponse);
   const bool is_admitted_now = !was_admitted && contacts_[source].is_admitted;
   if (bytes[0] == kRosterRequest || is_admitted_now) Greet(source, /*asks=*/false);
-  ContinueCensus();
 }
 
 void RollbackDetector::SayRefused(NodeId dest) {
@@ -135,14 +117,9 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   contact.needs_answer = absl::IsUnavailable(verdict);
   contact.is_admitted = verdict.ok();
   const bool is_news = std::exchange(contact.objection, verdict) != verdict;
-  if (!is_disbelieved) NoteClaims(theirs.Find(state.id));
-  if (absl::IsDataLoss(verdict) && !BeginCensus(source, theirs, verdict)) {
+  if (absl::IsDataLoss(verdict)) {
     SayRefused(source);
     return Refuse(verdict);
-  }
-  if (phase_ != Phase::kTakingPart) {
-    contact.is_admitted = false;
-    return;
   }
   if (absl::IsUnavailable(verdict) && roster::MayInherit(roster_, now, theirs)) return Inherit(source, theirs);
   if (!verdict.ok()) {
@@ -152,15 +129,12 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   contact.was_admitted = true;
   contact.identity = theirs.Find(source).identity;
   const std::pair known(roster_.group, roster_.Find(source).identity);
-  const AcknowledgedPosition seen = roster_.Find(source).seen;
   // A stranger may be of another history of the group, and must not come to pass for a former member.
   if (removal::IsStranger(state, roster_, source)) {
     contact.needs_answer = true;
   } else {
     unsaved_ = roster::Absorb(state.id, roster_, source, theirs) || unsaved_;
   }
-  const AcknowledgedPosition shown = roster_.Find(source).seen;
-  if (takes_census_ && shown.index != 0 && (shown.term > seen.term || seen.index == 0)) SaveAtOnce();
   const bool is_new_run = !roster_.runs.empty() && std::exchange(roster_.runs.back().id.nonce, nonce_) == 0;
   unsaved_ = unsaved_ || is_new_run;
   // A new identity or run is saved at once, and a new position with the next periodic save.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <iterator>
 #include <tuple>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/crc32c.h"
 #include "runtime/group/bootstrap/ancestry.h"
+#include "runtime/group/bootstrap/number_line.h"
 #include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime::roster {
@@ -18,7 +18,7 @@ namespace {
 constexpr std::string_view kFormatLine = "lockstep roster, format 2\n";
 // Earlier releases cannot read this format. They know no epochs, and would apply the group's log differently.
 constexpr std::string_view kFormatLineWithAncestry = "lockstep roster, format 3\n";
-// Earlier releases replace a roster of this format, which a member has only until it has caught up after a rollback.
+// Only release 0.4.0 wrote this format, for an older copy that waited for the other members, or for a newer log.
 constexpr std::string_view kFormatLineWithRollback = "lockstep roster, format 4\n";
 constexpr const char* kReplaceAdvice = " from the cluster and add it again, as after the loss of a disk";
 constexpr size_t kRunsMax = 1024;
@@ -36,8 +36,6 @@ void Raise(AcknowledgedPosition& known, const AcknowledgedPosition& shown) {
   }
   known.committed = std::max(known.committed, shown.committed);
 }
-
-Extent Furthest(Extent a, Extent b) { return {std::max(a.term, b.term), std::max(a.last_index, b.last_index)}; }
 
 // Returns DataLoss unless `runs` include the run that `source` has seen, and the next one began with its position.
 // A run of another series must have preceded all of `runs`, as it has if the node has lost nothing but its roster.
@@ -63,23 +61,6 @@ bool RecordSighting(Sighting& known, const Sighting& shown) {
     return false;
   }
   known = {shown.run, shown.run.series == known.run.series ? position : shown.position};
-  return true;
-}
-
-// Consumes a line of `label` and as many decimal numbers as `numbers` holds. Returns false if there is no such line.
-template <size_t kCount>
-bool TakeLine(std::string_view& text, std::string_view label, std::array<uint64_t, kCount>& numbers) {
-  if (!text.starts_with(label)) return false;
-  const char* at = text.data() + label.size();
-  const char* const end = text.data() + text.size();
-  for (uint64_t& number : numbers) {
-    if (at == end || *at != ' ') return false;
-    const auto [next, error] = std::from_chars(at + 1, end, number);
-    if (error != std::errc()) return false;
-    at = next;
-  }
-  if (at == end || *at != '\n') return false;
-  text = std::string_view(at + 1, end);
   return true;
 }
 
@@ -125,7 +106,7 @@ void Adopt(Roster& roster, NodeId self, Identity identity) {
   roster.members[self] = {identity, {}, {}};
   if (std::exchange(roster.owner, self) == self || roster.runs.empty()) return;
   roster.runs.clear();
-  roster.rollback = {};
+  roster.floor = {};
   for (auto& [node, entry] : roster.members) entry.seen = {};
 }
 
@@ -185,18 +166,16 @@ absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now,
                      " has not recorded that. A new member needs an empty directory, and a release after 0.3.0"));
   }
   if (is_other_disk) return absl::OkStatus();
-  before = Furthest(before, mine.rollback.excused);
-  now = Furthest(now, mine.rollback.excused);
   absl::Status status = ExamineExtent(before.term, before.last_index, source, known.seen);
   if (status.ok()) status = CheckContinues(mine.runs, source, known.sighting);
   return status.ok() ? ExamineExtent(now.term, now.last_index, source, known.heard) : status;
 }
 
-bool HasKnownDisk(NodeId self, const Roster& mine, NodeId source, const Roster& theirs) {
-  Roster without_runs = mine;
-  without_runs.runs.clear();
-  constexpr Extent kEverything{UINT64_MAX, UINT64_MAX};
-  return Compare(self, without_runs, kEverything, kEverything, source, theirs).ok();
+absl::Status CheckFloor(const Roster& mine, LogPosition last) {
+  if (std::tie(last.term, last.index) >= std::tie(mine.floor.term, mine.floor.index)) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      "these files are an older copy, as an earlier start has found. Restore the newest files, or remove this member",
+      kReplaceAdvice));
 }
 
 bool Record(Roster& roster, NodeId node, Identity identity, const AcknowledgedPosition& position) {
@@ -237,9 +216,7 @@ bool Absorb(NodeId self, Roster& mine, NodeId source, const Roster& theirs) {
 }
 
 std::string Encode(const Roster& roster) {
-  const bool has_rollback = roster.rollback != Rollback();
   std::string text(roster.ancestry.empty() ? kFormatLine : kFormatLineWithAncestry);
-  if (has_rollback) text = kFormatLineWithRollback;
   absl::StrAppend(&text, "group ", roster.group, roster.replaces ? " 1\n" : " 0\n");
   for (const uint64_t identity : roster.ancestry) absl::StrAppend(&text, "ancestry ", identity, "\n");
   for (const auto& [node, entry] : roster.members) {
@@ -259,10 +236,6 @@ std::string Encode(const Roster& roster) {
   for (const auto& [id, at_start] : roster.runs) {
     absl::StrAppend(&text, "run ", id.series, " ", id.number, " ", id.nonce, " ", at_start.term, " ",
                     at_start.last_index, "\n");
-  }
-  if (const auto& [is_waiting, floor, excused] = roster.rollback; has_rollback) {
-    absl::StrAppend(&text, "rollback ", is_waiting ? 1 : 0, " ", floor.index, " ", floor.term, " ", excused.term, " ",
-                    excused.last_index, "\n");
   }
   absl::StrAppend(&text, "crc32c ", Crc32c(text), "\n");
   return text;
@@ -291,8 +264,9 @@ absl::StatusOr<Roster> Decode(std::string_view text) {
   }
   for (std::array<uint64_t, 5> n{}; TakeLine(rest, "run", n);)
     roster.runs.push_back({{n[0], n[1], n[2]}, {n[3], n[4]}});
+  // The first number says that the owner was still waiting, so that no entry of its log can clear it.
   if (std::array<uint64_t, 5> n{}; TakeLine(rest, "rollback", n))
-    roster.rollback = {n[0] != 0, {n[1], n[2]}, {n[3], n[4]}};
+    roster.floor = n[0] != 0 ? LogPosition{UINT64_MAX, UINT64_MAX} : LogPosition{n[1], n[2]};
   const uint32_t expected = Crc32c(text.substr(0, text.size() - rest.size()));
   std::array<uint64_t, 1> checksum{};
   if (is_intact && TakeLine(rest, "crc32c", checksum) && checksum[0] == expected && rest.empty()) return roster;

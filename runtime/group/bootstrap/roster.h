@@ -10,8 +10,6 @@
 //     we are strangers, and our groups differ             we refuse each other
 //     one of us has not stored the group's ancestry       we wait until it has
 //
-// census.h has the one exception, for a majority of older copies.
-//
 // These functions perform no I/O. rollback_detector.h drives them, and /spec/Identity.tla specifies the rule.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROSTER_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROSTER_H_
@@ -84,15 +82,6 @@ struct Entry {
 // This bit marks a group identity that a leader has chosen. Unlike the founders' identity, it may be chosen again.
 inline constexpr uint64_t kChosenByLeader = uint64_t{1} << 63;
 
-// A Rollback says what the owner remembers about having been an older copy (census.h).
-struct Rollback {
-  bool is_waiting = false;  // It takes no part until it is excused.
-  LogPosition floor;        // It supports no candidate whose log ends below this entry.
-  Extent excused;           // What others know about it up to here is not held against it.
-
-  friend bool operator==(const Rollback&, const Rollback&) = default;
-};
-
 struct Roster {
   uint64_t group = 0;     // Holds the group's random identity, or 0 while it is unknown.
   bool replaces = false;  // The operator lets the owner take the place of a lost disk (`unsafe_may_vote_twice`).
@@ -103,7 +92,8 @@ struct Roster {
   // This is set once the group has been restored or restarted by force (ancestry.h), and begins with `group`.
   std::vector<uint64_t> ancestry{};
   bool is_survivor = false;  // A forced restart began at the owner. Encode omits this.
-  Rollback rollback{};       // A handshake omits this.
+  // Only format 4 has this entry, which Encode omits. The owner is a known older copy until its log has reached it.
+  LogPosition floor{};
 
   // Returns the entry of `node`, or an empty one.
   Entry Find(NodeId node) const;
@@ -130,8 +120,8 @@ void BeginRun(Roster& roster, uint64_t series, Extent at_start);
 // a forced restart has left `self` out, which must stop too; Unavailable while one of the two lacks the ancestry.
 absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now, NodeId source, const Roster& theirs);
 
-// Returns true if the owner of `mine` has the disk that `source` knows, however old its files may be.
-bool HasKnownDisk(NodeId self, const Roster& mine, NodeId source, const Roster& theirs);
+// Returns DataLoss if the owner of `mine`, whose log ends at `last`, has not reached Roster::floor.
+absl::Status CheckFloor(const Roster& mine, LogPosition last);
 
 // Returns true if a forced restart of the group of `self` has left the owner of `theirs` out.
 bool IsFormerMember(NodeId self, const Roster& mine, const Roster& theirs);

@@ -24,7 +24,13 @@ void BootstrapMonitor::ReportMissingFounders(const absl::Status& why) {
   const NodeStatus node = status_();
   const bool takes_part = node.founding.ok();
   if (!takes_part) why_unavailable_ = std::string(why.message());
-  if (absl::IsAborted(why)) return log_.Warn("going on from copies", {{"why", std::string(why.message())}});
+  if (takes_part && absl::IsDataLoss(why)) {
+    return log_.Warn("identity check failed",
+                     {{"why", std::string(why.message())},
+                      {"next",
+                       "if that leaves no majority, stop all members, and run 'lockstepd inspect' on their "
+                       "directories: it says where to use --force-new-cluster"}});
+  }
   if (!absl::IsUnavailable(why)) {
     return log_.Warn(takes_part ? "identity check failed" : "refused an initial member",
                      {{"why", std::string(why.message())}});

@@ -30,21 +30,6 @@ bool KnowsOfLoss(const Host& peer, const State& forgetful) {
   return roster.ok() && roster->Find(forgetful.id).heard.committed > forgetful.log.last_index();
 }
 
-// Returns true if all members have just started, and too few have their newest files to go on without `member`.
-bool MayPassCensus(const Context& context, const Host& member) {
-  const Configuration& configuration = member.state()->configuration();
-  NodeSet starting;
-  NodeSet intact;
-  for (const Supervisor* supervisor : context.supervisors) {
-    const auto& peer = static_cast<const Host&>(*supervisor);
-    if (peer.cluster() != member.cluster() || peer.state() == nullptr || peer.is_ready()) continue;
-    starting.insert(peer.state()->id);
-    if (!peer.is_forgetful() && !peer.mistakes().has_older_roster()) intact.insert(peer.state()->id);
-  }
-  return std::ranges::all_of(configuration.Members(), [&starting](NodeId id) { return starting.contains(id); }) &&
-         configuration.QuorumValue([&intact](NodeId voter) -> uint64_t { return intact.contains(voter) ? 1 : 0; }) == 0;
-}
-
 }  // namespace
 
 bool MayShortenLog(const Damage& damage, const runtime::MemoryDisk& disk) {
@@ -63,7 +48,6 @@ bool OlderLog::IsOver(const Host& member) {
   if (context_.world.now >= deadline_micros_) return true;
   const State* const state = member.state();
   if (state == nullptr) return false;
-  if (MayPassCensus(context_, member)) return true;
   // A member whose own roster knows of the loss must stop, whomever it meets.
   if (knowing_.contains(member.process()->id()) || KnowsOfLoss(member, *state)) {
     knowing_.insert(member.process()->id());

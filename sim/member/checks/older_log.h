@@ -1,9 +1,8 @@
 // OlderLog accompanies a member that an operator has started on an older copy of its log.
 //
 // The member cannot notice that by itself, so it is safe only among members that know of the loss (docs/limits.md).
-// Among those it must take no part, whatever faults strike, unless the whole cluster goes on from copies. The operator
-// puts the newest directory back as soon as either could apply, and otherwise after the member has stopped or after
-// some time.
+// Among those it must take no part, whatever faults strike. The operator puts the newest directory back as soon as it
+// could meet another one, and otherwise after the member has stopped or after some time.
 #ifndef LOCKSTEP_SIM_MEMBER_CHECKS_OLDER_LOG_H_
 #define LOCKSTEP_SIM_MEMBER_CHECKS_OLDER_LOG_H_
 

@@ -57,7 +57,6 @@ class WrongFiles {
   using Disks = std::map<uint32_t, Disk>;  // The key is the server's number.
 
   static constexpr int64_t kWaitTimeouts = 40;
-  static constexpr int64_t kAbsenceTimeouts = 8;
   // The members report their positions to each other several times during this wait.
   static constexpr int64_t kReportMicros = 1'200'000;
   // A start that asks the other members first takes at most this long.
@@ -203,7 +202,7 @@ class WrongFiles {
     return voters_.size() > 1 && !configuration_.joint() && configuration_.Members().size() == members_.size();
   }
 
-  // The others have written on their older copies, in no later term than this one's. A census must not undo that.
+  // The others have written on their older copies, in no later term than this one's.
   void StartTwoHistories() {
     const std::vector<SiteHost*> others = Others();
     site_.ledger().Diverge({}, "a majority is rolled back");
@@ -217,7 +216,8 @@ class WrongFiles {
     context_.Reach(Goal::kTwoHistoriesRefused);
   }
 
-  // Copies the members one after another, with a voter as the last, and later starts them all on those copies.
+  // Copies the members one after another, with a voter as the last, and later starts them all on those copies. Each
+  // copy shows that the earlier ones are older, so only a forced start may bring the cluster back.
   void RollBackAll() {
     Choices& choices = context_.world.choices;
     host_ = context_.Pick(voters_);
@@ -243,32 +243,17 @@ class WrongFiles {
       context_.Log(next->number(), "operator: starts the server on its copy");
       next->Resume();
     }
-    const bool has_crashed_older = choices.Below(2) != 0 && InterruptCensus();
-    for (SiteHost* const host : members_) {
-      // The cluster may go on without a member that has not stored its excuse yet (docs/operations/backup.md).
-      if (Applies(*host, key) || (has_crashed_older && host != host_ && !host->refusal().ok())) continue;
-      return context_.world.Fail(host->is_ready() ? "WritesKept" : "RemedyWorks", {host->number(), 0},
-                                 absl::StrCat("after all members have started on copies that were taken in turn, ",
-                                              "this one does not serve ", key, ". ", host->refusal().message()));
-    }
-    std::erase_if(members_, [](const SiteHost* host) { return !host->refusal().ok(); });
+    if (!std::ranges::all_of(Others(), [this](const SiteHost* other) { return Stops(*other); }))
+      return Fail("another member goes on with its copy, although this one's is newer");
     StopAll();
-    if (!Serve(members_))
-      context_.world.Fail("RemedyWorks", kNoNode, "the members that went on from copies do not serve after a restart");
-    context_.Reach(Goal::kWentOnFromCopies);
-  }
-
-  // Keeps the member with the newest copy down for some time. Returns true if the others have crashed meanwhile.
-  bool InterruptCensus() {
-    host_->Halt();
-    const bool crashes_older = context_.world.choices.Below(2) != 0;
-    for (SiteHost* const other : Others()) {
-      if (crashes_older) other->Halt();
-      if (crashes_older) other->Resume();
-    }
-    site_.Sleep(kAbsenceTimeouts * context_.pace_micros());
+    site_.ledger().ExpectNewHistory();
+    host_->line().forces_new_cluster = true;
     host_->Resume();
-    return crashes_older;
+    if (!Applies(*host_, key))
+      return context_.world.Fail(
+          host_->is_ready() ? "WritesKept" : "RemedyWorks", {host_->number(), 0},
+          absl::StrCat("a forced start on the newest copy does not serve ", key, ". ", host_->refusal().message()));
+    context_.Reach(Goal::kCopiesOfDifferentAgesRefused);
   }
 
   // A member that has restarted alone cannot know what it lacks. Its refusal names the way to save what it has.
