@@ -242,12 +242,12 @@ TEST(FrameTest, LargePayloadsStayWhereTheyArrive) {
   EXPECT_EQ(*DecodeMessage(frames[1]), envelope);
 }
 
-Hello SomeHello() { return {1, 1, 42, {1, 0}, {2, 3}, Channel::kSnapshots, "host:1"}; }
+Hello SomeHello() { return {1, 1, 42, {1, 0}, {2, 3}, Channel::kSnapshots, "host:1", 0, 0, 77}; }
 
 TEST(HelloTest, ComesBackAsItWas) {
   FrameReader reader(FrameLimits{});
   std::vector<Frame> frames;
-  const HelloReply reply{1, "why", {2, 3}};
+  const HelloReply reply{1, "why", {2, 3}, 0, 78};
   ASSERT_TRUE(Read(reader, Join({EncodeHello(SomeHello()), EncodeHelloReply(reply)}), 5, frames).ok());
   ASSERT_EQ(frames.size(), 2u);
   EXPECT_EQ(*DecodeHello(frames[0]), SomeHello());

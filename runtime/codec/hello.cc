@@ -43,6 +43,7 @@ SharedBytes EncodeHello(const Hello& hello) {
   out.set_address(hello.address);
   out.set_application_version(hello.application_version);
   out.set_progress_millis(hello.progress_millis);
+  out.set_instance(hello.instance);
   return EncodeFrameHead(FrameKind::kHello, out.SerializeAsString(), 0);
 }
 
@@ -52,6 +53,7 @@ SharedBytes EncodeHelloReply(const HelloReply& reply) {
   out.set_version(reply.version);
   out.set_reason(reply.reason);
   out.set_application_version(reply.application_version);
+  out.set_instance(reply.instance);
   Put(reply.source, *out.mutable_source());
   return EncodeFrameHead(FrameKind::kHelloReply, out.SerializeAsString(), 0);
 }
@@ -70,15 +72,19 @@ absl::StatusOr<Hello> DecodeHello(const Frame& frame) {
                static_cast<Channel>(in->channel()),
                in->address(),
                in->application_version(),
-               in->progress_millis()};
+               in->progress_millis(),
+               in->instance()};
 }
 
 absl::StatusOr<HelloReply> DecodeHelloReply(const Frame& frame) {
   const auto in = Parse<proto::HelloReply>(frame, FrameKind::kHelloReply);
   if (!in.ok()) return in.status();
   if (in->reason().size() > kTextBytesMax) return absl::InvalidArgumentError("a refusal without end");
-  return HelloReply{
-      in->version(), in->reason(), {in->source().number(), in->source().incarnation()}, in->application_version()};
+  return HelloReply{in->version(),
+                    in->reason(),
+                    {in->source().number(), in->source().incarnation()},
+                    in->application_version(),
+                    in->instance()};
 }
 
 HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self) {

@@ -41,6 +41,8 @@ struct Hello {
   // If bytes have arrived for this long and no ping among them, the receiver sends a progress report (kProgress).
   // Earlier releases neither send nor accept reports, and leave this field at 0.
   uint32_t progress_millis = 0;
+  // The sender draws this number at each start, which tells it apart from a copy. Releases before 0.5.0 leave it at 0.
+  uint64_t instance = 0;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -49,7 +51,9 @@ struct HelloReply {
   uint32_t version = 0;  // 0: refused.
   std::string reason;
   NodeId source;
-  uint32_t application_version = 0;  // This field has the same meaning as in Hello.
+  // These two fields have the same meaning as in Hello.
+  uint32_t application_version = 0;
+  uint64_t instance = 0;
 
   friend bool operator==(const HelloReply&, const HelloReply&) = default;
 };

@@ -92,7 +92,8 @@ struct GroupOptions {
   std::string listen_address = "127.0.0.1:0";  // The form is "host:port". Port 0 selects a free port.
   std::string announced_address;               // Peers connect to this address. The default is the listening one.
   // Maps the other members to their addresses. For a member that is not listed, this node uses the address that was
-  // passed to AddMember and replicated, or the address that the member announces in its handshake.
+  // passed to AddMember and replicated, or else the one that the member announces in its first handshake. It believes
+  // only the process that answers there, so a member that moves needs its new address here, or through AddMember.
   std::map<NodeId, std::string> addresses;
   // If false, a peer's certificate need not name that peer: any certificate that the CA has signed is accepted.
   bool checks_certificate_names = true;

@@ -51,17 +51,19 @@ TEST_F(GroupTest, AnAddressThatIsStillBeingTriedIsNotReplicated) {
 
 TEST_F(GroupTest, ALateAnswerDoesNotConfirmAnotherAddress) {
   Bootstrap();
+  At(2).peers().SetNoteReceiver(0, Topic::kMembers, nullptr);
   const absl::Status status = Await([this](const AnswerDone& done) {
-    At(1).AddMember(Id(2), "nowhere:1", done);
-    At(2).peers().SendNote(0, Topic::kMembers, Id(1), "!" + AddressOf(2));
+    At(1).AddMember(Id(2), AddressOf(2), done);
+    At(2).peers().SendNote(0, Topic::kMembers, Id(1), "!elsewhere:1");
   });
   EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable);
 }
 
 TEST_F(GroupTest, AReleasedNodesAnswerWithoutAnAddressCounts) {
   Bootstrap();
+  At(2).peers().SetNoteReceiver(0, Topic::kMembers, nullptr);
   const absl::Status status = Await([this](const AnswerDone& done) {
-    At(1).AddMember(Id(2), "elsewhere:1", done);
+    At(1).AddMember(Id(2), AddressOf(2), done);
     At(2).peers().SendNote(0, Topic::kMembers, Id(1), "!");
   });
   EXPECT_EQ(status, absl::OkStatus());
@@ -83,6 +85,23 @@ TEST_F(GroupTest, AFormerLeaderFollowsAMemberToItsNewAddress) {
   ASSERT_EQ(Add(2, 4, "4:2"), absl::OkStatus());
   clock_.Advance(kSecond);
   EXPECT_EQ(At(1).peers().AddressOf(Id(4)), "4:2");
+}
+
+TEST_F(GroupTest, AMemberFindsALeaderThatHasMovedInItsAbsence) {
+  Bootstrap();
+  Start(4);
+  ASSERT_EQ(Add(1, 4, AddressOf(4)), absl::OkStatus());
+  clock_.Advance(kSecond);
+  ASSERT_EQ(Await([this](const AnswerDone& done) { At(1).Promote(Id(4), done); }), absl::OkStatus());
+  clock_.Advance(kSecond);
+  processes_.erase(3);
+  Start(4, "4:2");
+  ASSERT_EQ(Add(1, 4, "4:2"), absl::OkStatus());
+  clock_.Advance(2 * kSecond);
+  MakeLeader(4);
+  Start(3);
+  clock_.Advance(5 * kSecond);
+  EXPECT_EQ(At(3).state().leader, Id(4));
 }
 
 TEST_F(GroupTest, ALaggingMemberDoesNotConvinceANewOneThatItWasRemoved) {

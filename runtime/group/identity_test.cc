@@ -52,6 +52,22 @@ TEST_F(IdentityTest, AFollowerStopsAnOlderCopyOfItsLeader) {
   EXPECT_EQ(Read(2, "paid").reply, "yes");
 }
 
+TEST_F(IdentityTest, CopiesOfDifferentAgesElectNobody) {
+  Bootstrap();
+  std::map<uint32_t, MemoryDisk> copies;
+  for (const uint32_t number : {3, 2, 1}) {
+    ASSERT_EQ(Put(1), absl::OkStatus());
+    clock_.Advance(2 * kSecond);
+    copies[number] = disks_[number].Durable();
+  }
+  for (const uint32_t number : {1, 2, 3}) LosePower(number);
+  disks_ = std::move(copies);
+  for (const uint32_t number : {3, 2, 1}) Start(number);
+  clock_.Advance(10 * kSecond);
+  for (const uint32_t number : {2, 3}) ExpectStopped(number, "older copy");
+  EXPECT_EQ(At(1).state().leader, kNoNode);
+}
+
 TEST_F(IdentityTest, AFollowerStopsAnOlderCopyOfAnotherFollowerBeforeItVotes) {
   Bootstrap();
   const MemoryDisk older = disks_[2].Durable();

@@ -1,9 +1,11 @@
 #include "runtime/group/members.h"
 
+#include <array>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/group/bootstrap/number_line.h"
 #include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/group/promotion.h"
 #include "runtime/machine/epoch.h"
@@ -20,6 +22,10 @@ constexpr size_t kAddressBytesMax = 300;
 constexpr char kProbe = '?';          // The payload is the address being probed. Earlier releases omit it.
 constexpr char kProbeResponse = '!';  // The payload echoes the probed address. Earlier releases omit it.
 constexpr char kAmIMember = 'm';
+// Earlier releases ignore these two. The request has the index of the sender's configuration. Each response has the
+// index of a later one, and a member's number, incarnation and address in it.
+constexpr char kAddressRequest = 'a';
+constexpr char kAddressResponse = 'A';
 constexpr char kRemoved = '-';  // The payload is the log index of the membership change that removed the receiver.
 
 }  // namespace
@@ -240,6 +246,21 @@ void Members::UseAddresses(const std::vector<MemberAddress>& addresses) {
   }
 }
 
+void Members::TellAddresses(NodeId dest, Index known) {
+  const ConfigurationEntry committed = host_.state().log.ConfigurationAt(host_.state().commit_index);
+  if (committed.index <= known) return;
+  for (const auto& [node, address] : committed.configuration.addresses) {
+    Send(dest, kAddressResponse,
+         absl::StrCat(" ", committed.index, " ", node.number, " ", node.incarnation, "\n", address));
+  }
+}
+
+void Members::LearnAddress(std::string_view text) {
+  std::array<uint64_t, 3> n{};
+  if (!TakeLine(text, "", n) || n[0] <= host_.state().log.configuration().index) return;
+  UseAddresses({{{static_cast<uint32_t>(n[1]), static_cast<uint32_t>(n[2])}, std::string(text)}});
+}
+
 // ---- Detecting this node's removal ---------------------------------------------------------------------
 
 // Sets `joined_` to the index of the configuration that last added this node. Only a later configuration can remove
@@ -272,7 +293,10 @@ void Members::Poll() {
   polls_without_leader_ = state.leader == kNoNode ? polls_without_leader_ + 1 : 0;
   if (polls_without_leader_ < kPollsWithoutLeader) return;
   for (NodeId member : latest.configuration.Members()) {
-    if (member != state.id) Send(member, kAmIMember);
+    if (member == state.id) continue;
+    Send(member, kAmIMember);
+    // A leader that has moved meanwhile is not believed until this node knows its new address.
+    if (!latest.configuration.addresses.empty()) Send(member, kAddressRequest, absl::StrCat(latest.index));
   }
 }
 
@@ -282,6 +306,11 @@ void Members::Receive(NodeId source, std::string_view bytes) {
   const std::string_view text = bytes.substr(1);
   Index index = 0;
   switch (bytes[0]) {
+    case kAddressRequest:
+      if (absl::SimpleAtoi(std::string(text), &index)) TellAddresses(source, index);
+      return;
+    case kAddressResponse:
+      return LearnAddress(text);
     case kProbe:
       return Send(source, kProbeResponse, text);
     case kProbeResponse:

@@ -91,6 +91,9 @@ class Members {
   void Send(NodeId dest, char kind, std::string_view text = "");
   void TellIfRemoved(NodeId node);
   void UseAddresses(const std::vector<MemberAddress>& addresses);
+  // Sends the committed addresses to `dest`, if they are newer than its configuration at the index `known`.
+  void TellAddresses(NodeId dest, Index known);
+  void LearnAddress(std::string_view text);
   void TrackMembership();
   void Change(const ConfigurationChange& change, const AnswerDone& done);
   void Refuse(const absl::Status& why, AnswerDone done);

@@ -40,12 +40,13 @@ class GroupTransport : public MessageSender {
   virtual void SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) = 0;
   virtual void SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes) = 0;
 
-  // ---- Addresses. A peer whose address nobody has set is reached at the address that it announces in its handshake.
+  // ---- Addresses. A peer whose address nobody has set is reached at the address that it announces in its first
+  // handshake. Only the process that answers at a peer's address is believed to be that peer.
 
   // Returns the address at which this node listens.
   virtual std::string address() const = 0;
   virtual void SetAddress(NodeId peer, const std::string& address) = 0;
-  // Sets a provisional address, which is used until SetAddress is called or the peer's handshake announces another one.
+  // Sets a provisional address, which is used until SetAddress is called or another one is suggested.
   virtual void SuggestAddress(NodeId peer, const std::string& address) = 0;
   // Undoes SetAddress.
   virtual void UnsetAddress(NodeId peer) = 0;

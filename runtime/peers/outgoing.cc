@@ -62,6 +62,11 @@ void Outgoing::Enqueue(Queued queued, bool urgent) {
   if (stage_ == Stage::kIdle && !timer_.is_set()) Connect();
 }
 
+void Outgoing::Open() {
+  is_wanted_ = true;
+  if (stage_ == Stage::kIdle && !timer_.is_set()) Connect();
+}
+
 // A node of the first release confirms nothing.
 uint64_t Outgoing::unconfirmed_bytes() const {
   return stage_ == Stage::kUp && timer_.is_set() ? queued_bytes_ + progress_.unconfirmed_bytes() : 0;
@@ -87,7 +92,7 @@ void Outgoing::Adopt(std::unique_ptr<Connection> connection, int64_t micros) {
   connection->SetHandler(*this);
   // If a cut has delayed the attempt, the peer may have closed it. Its slow handshake would hold up later frames.
   // A second late attempt is kept, or rare frames would never cross a slow link.
-  const bool is_needless = stage_ == Stage::kIdle && queued_bytes_ == 0 && repeatable_.empty();
+  const bool is_needless = stage_ == Stage::kIdle && queued_bytes_ == 0 && repeatable_.empty() && !is_wanted_;
   if (is_needless && !std::exchange(has_discarded_attempt_, true)) {
     slow_attempt_.Drop();
     ended_ = std::move(connection);
@@ -145,6 +150,8 @@ void Outgoing::OnBytes(size_t count) {
       while (!repeatable_.empty() && repeatable_.front().end_offset <= confirmed) ForgetOldest();
     } else if ((*frame)->kind == FrameKind::kProgress) {
       progress_.OnHeard();
+    } else if (const auto reply = DecodeHelloReply(**frame); reply.ok() && reply->version == 0) {
+      return TakeRefusal(*reply);
     } else {
       return End(absl::InvalidArgumentError("the peer speaks out of its turn"));
     }
@@ -170,10 +177,14 @@ void Outgoing::Test() {
   timer_.Set(options_.ping_micros, [this] { Test(); });
 }
 
+void Outgoing::TakeRefusal(const HelloReply& reply) {
+  End(absl::PermissionDeniedError("the peer says: " + reply.reason));
+}
+
 void Outgoing::TakeReply(const Frame& frame) {
   const auto reply = DecodeHelloReply(frame);
   if (!reply.ok()) return End(reply.status());
-  if (reply->version == 0) return End(absl::PermissionDeniedError("the peer says: " + reply->reason));
+  if (reply->version == 0) return TakeRefusal(*reply);
   if (reply->version < options_.hello.version_min || reply->version > options_.hello.version_max) {
     return End(absl::InvalidArgumentError(absl::StrCat("the peer chose version ", reply->version)));
   }
@@ -182,6 +193,7 @@ void Outgoing::TakeReply(const Frame& frame) {
     if (const absl::Status status = callbacks_.check_version(peer_version_); !status.ok()) return End(status);
   }
   stage_ = Stage::kUp;
+  peer_instance_ = reply->instance;
   has_discarded_attempt_ = false;
   reconnect_micros_ = options_.reconnect_min_micros;
   progress_.OnUp();
@@ -240,6 +252,7 @@ void Outgoing::End(const absl::Status& why, bool may_be_slow) {
   if (connection_ == nullptr) return;
   const bool was_up = stage_ == Stage::kUp;
   stage_ = Stage::kIdle;
+  is_wanted_ = false;
   // This may be a call of the connection itself.
   ended_ = std::move(connection_);
   if (may_be_slow) slow_attempt_.Offer(ended_);
@@ -256,7 +269,7 @@ void Outgoing::End(const absl::Status& why, bool may_be_slow) {
   timer_.Set(delay, [this, was_up] {
     ended_.reset();
     // One attempt repeats the kept frames, or shows that the peer has crashed. After that, a dead peer is left alone.
-    if (queued_bytes_ > 0 || was_up) Connect();
+    if (queued_bytes_ > 0 || was_up || is_wanted_) Connect();
   });
   callbacks_.trouble(why, was_up);
   if (was_up || dropped) callbacks_.lost(why);

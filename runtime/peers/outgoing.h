@@ -65,6 +65,8 @@ class Outgoing final : private ConnectionHandler {
   void SendEntries(std::vector<SharedBytes> frame, uint64_t group, TransitToken token);
   // Drops the frames of SendEntries for `group` that the connection has not taken yet.
   void WithdrawEntries(uint64_t group);
+  // Connects although no frame waits, to learn who answers. It respects the delay between attempts.
+  void Open();
   // The peer has just connected to this node, so the network is whole: what waits for another attempt waits no more.
   // Not to be called within a call of this object.
   void PeerIsThere();
@@ -73,6 +75,8 @@ class Outgoing final : private ConnectionHandler {
   const std::string& address() const { return address_; }
   // Returns true if the connection is up, and its other end is a node of the first release.
   bool reaches_first_release() const { return stage_ == Stage::kUp && peer_version_ == kProtocolVersionMin; }
+  // Returns the process that has last accepted a hello (Hello::instance).
+  uint64_t peer_instance() const { return peer_instance_; }
   // Frames; hellos and pings are not counted.
   uint64_t sent_bytes() const { return progress_.sent_bytes(); }
   // Returns the bytes of the frames that the connection has not taken yet.
@@ -115,6 +119,7 @@ class Outgoing final : private ConnectionHandler {
   void Begin(std::unique_ptr<Connection> connection);
   void Adopt(std::unique_ptr<Connection> connection, int64_t micros);
   void Greet(int64_t earlier_micros);
+  void TakeRefusal(const HelloReply& reply);
   void TakeReply(const Frame& frame);
   void Test();
   void Pump();
@@ -136,6 +141,8 @@ class Outgoing final : private ConnectionHandler {
   std::deque<Queued> others_;
   uint64_t queued_bytes_ = 0;
   uint32_t peer_version_ = 0;  // The application version in the last reply to a hello.
+  uint64_t peer_instance_ = 0;
+  bool is_wanted_ = false;  // Open has been called since the last attempt ended.
   int64_t reconnect_micros_;
   Timer timer_;  // Of the connection's next test, or of the next attempt to make one.
   LinkProgress progress_;

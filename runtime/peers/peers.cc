@@ -31,7 +31,12 @@ void PeersOptions::FitToElectionTimeout(int64_t micros) {
 
 Peers::Peers(Scheduler& scheduler, Entropy& entropy, Network& network, const PeersOptions& options,
              PeersObserver* observer)
-    : scheduler_(scheduler), entropy_(entropy), network_(network), options_(options), observer_(observer) {}
+    : scheduler_(scheduler),
+      entropy_(entropy),
+      network_(network),
+      options_(options),
+      observer_(observer),
+      instance_(std::max<uint64_t>(1, entropy.Draw())) {}
 
 Peers::~Peers() = default;
 
@@ -174,6 +179,7 @@ Outgoing& Peers::ChannelTo(NodeId dest, Peer& peer, Channel channel) {
     Hello hello{.cluster = options_.cluster, .source = options_.self, .dest = dest, .channel = channel};
     hello.address = options_.announced_address.empty() ? address() : options_.announced_address;
     hello.application_version = options_.application_version;
+    hello.instance = instance_;
     hello.progress_millis = static_cast<uint32_t>(std::max<int64_t>(1, 3 * options_.ping_micros / 2000));
     if (multiplexer_ != nullptr) hello.version_min = hello.version_max = kMultiGroupProtocolVersion;
     outgoing = std::make_unique<Outgoing>(
@@ -182,11 +188,7 @@ Outgoing& Peers::ChannelTo(NodeId dest, Peer& peer, Channel channel) {
                         options_.send_bytes_max, options_.unsent_bytes_max, options_.reconnect_min_micros,
                         options_.reconnect_max_micros, options_.hello_timeout_micros, options_.ping_micros,
                         options_.silence_micros},
-        Outgoing::Callbacks{[this, dest, &peer, channel] {
-                              peer.trouble = absl::OkStatus();
-                              if (observer_ != nullptr) observer_->OnConnected(dest, channel);
-                              if (multiplexer_ != nullptr) multiplexer_->OnConnected(dest, channel);
-                            },
+        Outgoing::Callbacks{[this, dest, &peer, channel] { OnReached(dest, peer, channel); },
                             [this, dest, &peer, channel](const absl::Status&) {
                               ++peer.link.losses;
                               if (multiplexer_ != nullptr) multiplexer_->OnLost(dest, channel);
@@ -209,9 +211,21 @@ void Peers::LoseContact(NodeId peer) {
   for (const auto& [group, receiver] : receivers_) receiver->LoseContact(peer);
 }
 
+void Peers::OnReached(NodeId dest, Peer& peer, Channel channel) {
+  peer.trouble = absl::OkStatus();
+  peer.instance = peer.channels[static_cast<size_t>(channel)]->peer_instance();
+  for (const auto& [number, incoming] : incoming_) {
+    if (incoming->is_from(dest)) incoming->ReviewSoon();
+  }
+  if (observer_ != nullptr) observer_->OnConnected(dest, channel);
+  if (multiplexer_ != nullptr) multiplexer_->OnConnected(dest, channel);
+}
+
 void Peers::OnRefused(NodeId peer) {
   // A peer that is still connected to this node lives, whatever is wrong with its address.
-  if (ApplicationVersionOf(peer).has_value()) return;
+  for (const auto& [number, incoming] : incoming_) {
+    if (incoming->is_from(peer) && !incoming->is_other_process()) return;
+  }
   if (multiplexer_ != nullptr) multiplexer_->OnGone(peer);
   for (const auto& [group, receiver] : receivers_) receiver->OnPeerGone(peer);
 }

@@ -7,6 +7,9 @@
 // (votes, heartbeats, answers) overtake entries that wait to be sent; snapshots have a channel of their own.
 // Whatever a peer's budget does not allow is dropped, and the receiver is told that contact was lost: the core sends
 // again. A connection that breaks is made again, later and later, with jitter.
+//
+// A copy of a node can claim anything in its hello. So a caller is believed only if the same process answers at the
+// address that this node has for it. Until then, its frames wait.
 #ifndef LOCKSTEP_RUNTIME_PEERS_PEERS_H_
 #define LOCKSTEP_RUNTIME_PEERS_PEERS_H_
 
@@ -119,9 +122,9 @@ class Peers final : public GroupTransport {
 
   // Messages of `group` go to `receiver` from now on; null: to nobody.
   void SetReceiver(uint64_t group, MessageReceiver* receiver) override;
-  // Where a peer is reached. A peer whose address nobody has set is reached where its own hello says.
+  // Where a peer is reached. A peer whose address nobody has set is reached where its first hello says.
   void SetAddress(NodeId peer, const std::string& address) override;
-  // The same, as the cluster remembers it: only until somebody sets it, or the peer's own hello says another.
+  // The same, as the cluster remembers it: only until somebody sets it, or suggests another.
   void SuggestAddress(NodeId peer, const std::string& address) override;
   void Forget(NodeId peer) override;
   // Undoes SetAddress. If the peer has a connection to this node, it is reached where that connection's hello says.
@@ -135,7 +138,7 @@ class Peers final : public GroupTransport {
   absl::Status trouble(NodeId peer) const override;
   std::map<NodeId, PeerTraffic> traffic() const override;
 
-  // Returns the application version of a peer that has a connection to this node, and nothing otherwise.
+  // Returns the application version of a peer that has a believed connection to this node, and nothing otherwise.
   std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const override;
   // Closes and refuses all connections with peers whose application version is below `minimum`. Must not be called from
   // a callback of this object.
@@ -172,6 +175,7 @@ class Peers final : public GroupTransport {
   struct Peer;
 
   void LoseContact(NodeId peer);
+  void OnReached(NodeId dest, Peer& peer, Channel channel);
   void OnRefused(NodeId peer);
   void Deliver(Envelope&& envelope);
   enum class NoteMode : uint8_t { kPlain, kInOrder, kRepeatable };
@@ -203,6 +207,7 @@ class Peers final : public GroupTransport {
   uint64_t next_incoming_ = 1;
   uint32_t application_version_min_ = 0;
   std::function<bool(const Envelope&)> may_send_;
+  const uint64_t instance_;  // See Hello::instance.
 };
 
 }  // namespace lockstep::runtime

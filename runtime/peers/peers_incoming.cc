@@ -15,6 +15,12 @@ namespace {
 
 constexpr int64_t kFarewellMicros = 100'000;
 constexpr size_t kUnsentEchoBytesMax = 4 << 10;
+// A caller that is not believed loses its connection if it goes on sending while this much waits.
+constexpr size_t kHeldBytesMax = 8 << 20;
+
+int64_t HandshakeMicros(const PeersOptions& options) {
+  return std::max(options.hello_timeout_micros, options.silence_micros);
+}
 
 }  // namespace
 
@@ -23,9 +29,11 @@ Peers::Incoming::Incoming(Peers& peers, uint64_t number, std::unique_ptr<Connect
       number_(number),
       connection_(std::move(connection)),
       reader_(kHelloFrameLimits),
-      timer_(peers.scheduler_) {
+      timer_(peers.scheduler_),
+      doubt_timer_(peers.scheduler_),
+      review_timer_(peers.scheduler_) {
   connection_->SetHandler(*this);
-  timer_.Set(std::max(peers_.options_.hello_timeout_micros, peers_.options_.silence_micros),
+  timer_.Set(HandshakeMicros(peers_.options_),
              [this] { peers_.Drop(this, absl::DeadlineExceededError("no hello within the time allowed")); });
 }
 
@@ -44,9 +52,61 @@ void Peers::Incoming::Welcome(const Hello& hello) {
   timer_.Stop();
 }
 
+bool Peers::Incoming::is_believed() const {
+  const Peer* const peer = FindPeer();
+  return is_established() && (peer == nullptr || peer->instance == hello_->instance);
+}
+
+bool Peers::Incoming::is_other_process() const {
+  const Peer* const peer = FindPeer();
+  return peer != nullptr && peer->instance.has_value() && *peer->instance != hello_->instance;
+}
+
+void Peers::Incoming::Review() {
+  if (!is_established()) return;
+  if (!is_believed()) {
+    // Another process has taken the address since. If this one still runs, it calls again, and is told why.
+    if (was_believed_ && is_other_process()) return Retire();
+    if (!doubt_timer_.is_set()) doubt_timer_.Set(HandshakeMicros(peers_.options_), [this] { Disbelieve(); });
+    return peers_.ChannelTo(hello_->source, *FindPeer(), Channel::kMessages).Open();
+  }
+  doubt_timer_.Stop();
+  const bool is_new = !std::exchange(was_believed_, true);
+  if (is_new && peers_.multiplexer_ != nullptr && hello_->channel == Channel::kMessages)
+    peers_.multiplexer_->OnAccepted(hello_->source);
+  while (!held_.empty() && is_believed()) {
+    const Frame frame = std::move(held_.front());
+    held_.pop_front();
+    held_bytes_ -= kFramePrefixBytes + frame.header.size() + frame.payload.size();
+    Deliver(frame);
+  }
+}
+
+void Peers::Incoming::ReviewSoon() {
+  review_timer_.Set(0, [this] { Review(); });
+}
+
+// The refusal follows a reply that has accepted the hello. Earlier releases close the connection without reading it.
+void Peers::Incoming::Disbelieve() {
+  if (is_believed()) return Review();
+  const Peer& peer = *FindPeer();
+  const std::string found = !peer.trouble.ok()   ? absl::StrCat("which does not answer (", peer.trouble.message(), ")")
+                            : is_other_process() ? "where another process answers"
+                                                 : "which has not answered yet";
+  const std::string reason = absl::StrCat(
+      "node ", ToString(hello_->source), " is registered at ", peer.address, ", ", found, ", so the caller at ",
+      hello_->address,
+      " takes no part. Stop it if it is a copy. If the member has moved, run 'etcdctl member update'; a program passes "
+      "the new address to AddMember, or in `addresses`");
+  Write(EncodeHelloReply({0, reason, peers_.options_.self}));
+  peers_.Drop(this, absl::PermissionDeniedError(reason));
+}
+
 void Peers::Incoming::Retire() {
-  if (Peer* const peer = FindPeer()) ++peer->link.losses;
+  // A copy's connection says nothing about the link to the peer.
+  if (Peer* const peer = FindPeer(); peer != nullptr && (was_believed_ || !is_other_process())) ++peer->link.losses;
   retired_ = true;
+  doubt_timer_.Stop();
   timer_.Set(kFarewellMicros, [this] { peers_.incoming_.erase(number_); });
 }
 
@@ -93,7 +153,18 @@ void Peers::Incoming::Take(const Frame& frame) {
   if (is_stranger_ && !(peers_.IsStranger(hello_->source) && peers_.options_.hears_strangers())) {
     return peers_.Drop(this, absl::UnavailableError("the members have changed, so its certificate is checked again"));
   }
-  if (frame.kind == FrameKind::kPing) return Answer(FrameKind::kPing);
+  if (frame.kind == FrameKind::kPing) {
+    Answer(FrameKind::kPing);
+    return Review();
+  }
+  if (was_believed_ && held_.empty() && is_believed()) return Deliver(frame);
+  if (held_bytes_ > kHeldBytesMax && !is_believed()) return Disbelieve();
+  held_.push_back(frame);
+  held_bytes_ += kFramePrefixBytes + frame.header.size() + frame.payload.size();
+  Review();
+}
+
+void Peers::Incoming::Deliver(const Frame& frame) {
   if (peers_.multiplexer_ != nullptr) {
     const absl::Status status = peers_.multiplexer_->OnFrame(hello_->source, frame);
     if (!status.ok()) peers_.Drop(this, status);
@@ -148,6 +219,7 @@ void Peers::Greet(Incoming* incoming, const Hello& hello) {
   HelloReply reply = answer(hello, options_.cluster, options_.self);
   if (reply.version != 0) {
     reply.application_version = options_.application_version;
+    reply.instance = instance_;
     absl::Status status = CheckCertificate(*incoming, hello);
     if (status.ok()) status = CheckApplicationVersion(hello.source, ApplicationVersion(hello));
     if (!status.ok()) reply = {0, std::string(status.message()), options_.self};
@@ -169,25 +241,19 @@ void Peers::Greet(Incoming* incoming, const Hello& hello) {
   for (const auto& [number, other] : incoming_) {
     is_later = is_later || other.get() == incoming;
     const bool replaced = other->hello().has_value() && other->hello()->source == hello.source &&
-                          other->hello()->channel == hello.channel;
+                          other->hello()->instance == hello.instance && other->hello()->channel == hello.channel;
     if (replaced && is_later && other->is_established()) return incoming->Retire();
     if (replaced) other->Retire();
   }
   incoming->Welcome(hello);
-  std::unique_ptr<Peer>& peer = peers_[hello.source];
-  if (multiplexer_ != nullptr && hello.channel == Channel::kMessages) multiplexer_->OnAccepted(hello.source);
-  const bool learn = !hello.address.empty() && (peer == nullptr || (!peer->is_set && peer->address != hello.address));
-  if (learn) {
-    const std::string suggested = peer == nullptr ? "" : peer->suggested;
-    peer = std::make_unique<Peer>(Peer{hello.address, false, {}, {}, suggested});
+  if (!hello.address.empty() && !peers_.contains(hello.source))
+    peers_[hello.source] = std::make_unique<Peer>(Peer{.address = hello.address});
+  if (const auto peer = peers_.find(hello.source); peer != peers_.end()) {
+    for (const auto& channel : peer->second->channels) {
+      if (channel != nullptr) channel->PeerIsThere();
+    }
   }
-  if (peer == nullptr) {
-    peers_.erase(hello.source);
-    return;
-  }
-  for (const auto& channel : peer->channels) {
-    if (channel != nullptr) channel->PeerIsThere();
-  }
+  incoming->Review();
 }
 
 void Peers::Drop(Incoming* incoming, const absl::Status& why) {
@@ -199,9 +265,8 @@ void Peers::Drop(Incoming* incoming, const absl::Status& why) {
 
 std::optional<uint32_t> Peers::ApplicationVersionOf(NodeId peer) const {
   for (const auto& [number, incoming] : incoming_) {
-    if (!incoming->is_established()) continue;
-    const Hello& hello = *incoming->hello();
-    if (hello.source == peer && hello.channel == Channel::kMessages) return ApplicationVersion(hello);
+    if (!incoming->is_from(peer) || !incoming->is_believed()) continue;
+    if (incoming->hello()->channel == Channel::kMessages) return ApplicationVersion(*incoming->hello());
   }
   // A node of the first release connects only when it has a Raft message to send, so its reply to a hello counts too.
   const auto at = peers_.find(peer);

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
@@ -36,11 +37,12 @@ struct Peers::Peer {
   bool is_set = false;  // By SetAddress, not by the peer's own hello.
   absl::Status trouble;
   std::unique_ptr<Outgoing> channels[2];
-  std::string suggested;  // Whatever its hello says.
+  std::string suggested;  // By SuggestAddress.
   LinkReport link = {};   // The backlogs of `channels` are not counted here.
   uint64_t received_bytes = 0;
   std::unique_ptr<NoticeBuffer> notices;   // The first message creates it.
   std::weak_ptr<const void> ordered_note;  // Holds the token of the last large note of SendNoteInOrder.
+  std::optional<uint64_t> instance;        // This process has last answered at `address` (Hello::instance).
 };
 
 // An Incoming is a connection that another node has made to this one.
@@ -51,8 +53,18 @@ class Peers::Incoming final : public ConnectionHandler {
   const std::optional<Hello>& hello() const { return hello_; }
   const Connection& connection() const { return *connection_; }
   bool is_established() const { return hello_.has_value() && !retired_; }
+  bool is_from(NodeId peer) const { return is_established() && hello_->source == peer; }
+  // Returns true if the caller has answered at the peer's address, or if the peer has none.
+  bool is_believed() const;
+  // Returns true if another process than the caller has last answered at that address.
+  bool is_other_process() const;
 
   void Welcome(const Hello& hello);
+  // Delivers the frames that have waited if the caller is believed. Otherwise it calls the peer's address, and refuses
+  // the caller unless it answers there in time.
+  void Review();
+  // Does that in a task of its own, after some process has answered.
+  void ReviewSoon();
   void Write(SharedBytes bytes) { connection_->Write({std::move(bytes)}); }
   // Stops receiving. The connection is destroyed once what was written has had time to leave.
   void Retire();
@@ -70,6 +82,8 @@ class Peers::Incoming final : public ConnectionHandler {
   // Sends the echo of a ping, or a progress report.
   void Answer(FrameKind kind);
   void Take(const Frame& frame);
+  void Deliver(const Frame& frame);
+  void Disbelieve();
 
   Peers& peers_;
   const uint64_t number_;
@@ -78,7 +92,12 @@ class Peers::Incoming final : public ConnectionHandler {
   std::optional<Hello> hello_;
   bool is_stranger_ = false;
   bool retired_ = false;
-  Timer timer_;  // Ends the wait for the hello, then sends each progress report, and finally ends the farewell.
+  bool was_believed_ = false;
+  std::deque<Frame> held_;  // These frames wait until the caller is believed.
+  size_t held_bytes_ = 0;
+  Timer timer_;        // Ends the wait for the hello, then sends each progress report, and finally ends the farewell.
+  Timer doubt_timer_;  // This timer is set while the caller is not believed.
+  Timer review_timer_;
 };
 
 }  // namespace lockstep::runtime

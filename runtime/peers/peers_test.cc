@@ -56,6 +56,10 @@ class Node final : public MessageReceiver, public PeersObserver {
     options.self = id;
     options.application_version = version;
     options.listen_address = "node:" + std::to_string(id.number);
+    Restart();
+  }
+  void Restart() {
+    peers.reset();
     peers = std::make_unique<Peers>(clock, entropy, host, options, this);
     EXPECT_TRUE(peers->Listen().ok());
     peers->SetReceiver(7, this);
@@ -105,8 +109,7 @@ class PeersTest : public testing::Test {
 
 TEST_F(PeersTest, ARoundTripMayTakeLongerThanTheSilenceThatEndsAConnection) {
   one.options.FitToElectionTimeout(250'000);
-  one.peers = std::make_unique<Peers>(clock, one.entropy, one.host, one.options, &one);
-  one.peers->SetReceiver(7, &one);
+  one.Restart();
   lines.delay_micros = 600'000;
   Meet();
   for (uint64_t round = 1; round <= 5; ++round) {
@@ -127,8 +130,7 @@ TEST_F(PeersTest, ARoundTripMayTakeLongerThanTheSilenceThatEndsAConnection) {
 
 TEST_F(PeersTest, AConnectionOutlastsASuddenDelayOfThreeElectionTimeouts) {
   one.options.FitToElectionTimeout(1'000'000);
-  one.peers = std::make_unique<Peers>(clock, one.entropy, one.host, one.options, &one);
-  one.peers->SetReceiver(7, &one);
+  one.Restart();
   Meet();
   one.peers->Send(Beat(1));
   clock.Advance(2'000'000);
@@ -140,13 +142,9 @@ TEST_F(PeersTest, AConnectionOutlastsASuddenDelayOfThreeElectionTimeouts) {
 
 TEST_F(PeersTest, AConnectionOpensAlthoughARoundTripOutlastsAnAttempt) {
   one.options.FitToElectionTimeout(1'000'000);
-  one.peers = std::make_unique<Peers>(clock, one.entropy, one.host, one.options, &one);
-  one.peers->SetReceiver(7, &one);
+  one.Restart();
   two->options.FitToElectionTimeout(1'000'000);
-  two->peers.reset();
-  two->peers = std::make_unique<Peers>(clock, two->entropy, two->host, two->options, two.get());
-  ASSERT_TRUE(two->peers->Listen().ok());
-  two->peers->SetReceiver(7, two.get());
+  two->Restart();
   lines.delay_micros = 1'500'000;
   Meet();
   for (uint64_t round = 1; round <= 80; ++round) {
@@ -159,9 +157,7 @@ TEST_F(PeersTest, AConnectionOpensAlthoughARoundTripOutlastsAnAttempt) {
 
 TEST_F(PeersTest, OnlyTheFirstLateAttemptIsDiscardedIfNoFrameWaits) {
   two->options.hello_timeout_micros = 60'000'000;
-  two->peers.reset();
-  two->peers = std::make_unique<Peers>(clock, two->entropy, two->host, two->options, two.get());
-  ASSERT_TRUE(two->peers->Listen().ok());
+  two->Restart();
   lines.delay_micros = 2 * one.options.hello_timeout_micros;
   Meet();
   for (const int connected : {0, 1}) {
@@ -330,9 +326,7 @@ TEST_F(PeersTest, ANewTermOrASnapshotWithdrawsTheEntriesThatWait) {
 
 TEST_F(PeersTest, WhatExceedsTheBudgetIsDroppedAndTold) {
   one.options.send_bytes_max = 3 << 20;
-  one.peers.reset();
-  one.peers = std::make_unique<Peers>(clock, one.entropy, one.host, one.options, &one);
-  one.peers->SetReceiver(7, &one);
+  one.Restart();
   one.peers->SetAddress({2, 0}, "node:2");
   for (Index i = 1; i <= 10; ++i) one.peers->Send(Page(1 << 20, i));
   EXPECT_FALSE(one.lost.empty());
@@ -353,6 +347,67 @@ TEST_F(PeersTest, AnAddressIsLearntFromAHello) {
   two->peers->Send({7, {{2, 0}, {1, 0}, 3, HeartbeatReply{1}}, {}});
   clock.Advance(10'000);
   EXPECT_EQ(one.received.size(), 1u);
+}
+
+TEST_F(PeersTest, ACopyIsNotBelievedWhateverItAnnounces) {
+  for (const char* announced : {"copy:1", "node:1"}) {
+    for (const bool is_set : {true, false}) {
+      one.Restart();
+      two->Restart();
+      two->received.clear();
+      one.peers->SetAddress({2, 0}, "node:2");
+      is_set ? two->peers->SetAddress({1, 0}, "node:1") : two->peers->SuggestAddress({1, 0}, "node:1");
+      one.peers->Send(Beat(1));
+      clock.Advance(10'000);
+      Node copy(clock, network, {9, 0}, 42);
+      copy.options = {.cluster = 42, .self = {1, 0}, .listen_address = "copy:1", .announced_address = announced};
+      copy.Restart();
+      copy.peers->SetAddress({2, 0}, "node:2");
+      one.lost.clear();
+      for (int round = 0; round < 3; ++round) {
+        copy.peers->Send(Beat(9));
+        clock.Advance(1'500'000);
+      }
+      one.peers->Send(Beat(2));
+      clock.Advance(10'000);
+      EXPECT_EQ(two->received, (std::vector{Beat(1), Beat(2)}));
+      EXPECT_TRUE(one.lost.empty());
+      EXPECT_EQ(two->peers->AddressOf({1, 0}), "node:1");
+      EXPECT_TRUE(copy.trouble.contains("registered at node:1, where another process answers")) << copy.trouble;
+      // The copy neither delays the failover, nor takes the original's place.
+      two->gone.clear();
+      one.peers.reset();
+      copy.peers->Send(Beat(9));
+      clock.Advance(100'000);
+      EXPECT_FALSE(two->gone.empty());
+      clock.Advance(5'000'000);
+      EXPECT_EQ(two->received.size(), 2U);
+    }
+  }
+}
+
+TEST_F(PeersTest, ANodeThatHasMovedIsToldToRegisterItsAddress) {
+  Meet();
+  one.options.listen_address = "moved:1";
+  one.Restart();
+  one.peers->SetAddress({2, 0}, "node:2");
+  one.peers->Send(Beat(1));
+  clock.Advance(3'000'000);
+  EXPECT_TRUE(two->received.empty());
+  EXPECT_TRUE(one.trouble.contains("member update")) << one.trouble;
+  one.peers->Send(Beat(2));
+  clock.Advance(100'000);
+  two->peers->SetAddress({1, 0}, "moved:1");
+  clock.Advance(500'000);
+  EXPECT_EQ(two->received, std::vector{Beat(2)});
+}
+
+TEST_F(PeersTest, ACallerThatIsNotBelievedCannotFillTheMemory) {
+  Meet();
+  two->peers->SetAddress({1, 0}, "nowhere:1");
+  for (Index i = 1; i <= 12; ++i) one.peers->Send(Page(1 << 20, i));
+  clock.Advance(100'000);
+  EXPECT_TRUE(one.trouble.contains("registered at nowhere:1")) << one.trouble;
 }
 
 TEST_F(PeersTest, ABrokenConnectionIsMadeAgain) {
@@ -646,9 +701,7 @@ TEST_F(PeersTest, ACertificateBearsItsNodesName) {
 TEST_F(PeersTest, AStrangerMayShowOnlyItsRoster) {
   two->options.checks_hosts = true;
   two->options.hears_strangers = [] { return true; };
-  two->peers = std::make_unique<Peers>(clock, two->entropy, two->host, two->options, two.get());
-  ASSERT_TRUE(two->peers->Listen().ok());
-  two->peers->SetReceiver(7, two.get());
+  two->Restart();
   one.peers->SetAddress({2, 0}, "node:2");
   one.peers->Send(Beat(1));
   std::vector<Topic> heard;
@@ -668,9 +721,7 @@ TEST_F(PeersTest, AStrangerMayShowOnlyItsRoster) {
 
 TEST_F(PeersTest, WhoeverCallsMustHaveTheCertificateOfItsAddress) {
   two->options.checks_hosts = true;
-  two->peers = std::make_unique<Peers>(clock, two->entropy, two->host, two->options, two.get());
-  ASSERT_TRUE(two->peers->Listen().ok());
-  two->peers->SetReceiver(7, two.get());
+  two->Restart();
   one.peers->SetAddress({2, 0}, "node:2");
   one.peers->Send(Beat(1));
   clock.Advance(50'000);

@@ -61,6 +61,7 @@ struct RawPeer final : ConnectionHandler {
 class TopicTest : public testing::Test, public PeersObserver {
  protected:
   TopicTest() {
+    EXPECT_TRUE(one_.Listen().ok());
     EXPECT_TRUE(two_.Listen().ok());
     one_.SetAddress(kTwo, "2:1");
   }

@@ -30,6 +30,9 @@ MemberRecord MakeRecord(const Settings& settings, uint64_t cluster, const std::v
   for (const ListedMember& member : members) {
     const std::string& first = record.addresses[NodeOf(member.id)] = AddressOf(member);
     std::set<std::string> others = AddressesOf(member.peer_urls);
+    // The operator may know better than a mistyped table, whose correction may need this member's vote.
+    const auto named = settings.initial_cluster.find(member.name);
+    if (named != settings.initial_cluster.end() && member.id != self) others.merge(AddressesOf(named->second));
     others.erase(first);
     if (!others.empty()) record.other_addresses[NodeOf(member.id)] = std::move(others);
   }

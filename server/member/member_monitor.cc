@@ -28,13 +28,17 @@ absl::StatusOr<Url> FirstUrl(const Urls& urls) {
   return urls.empty() ? absl::InvalidArgumentError("none") : ParseUrl(*urls.begin());
 }
 
+// An address that a caller has merely announced does not count. The count of bytes begins anew with each address.
+bool HasReached(const Peers& peers, NodeId member) {
+  return peers.IsAddressSet(member) && peers.traffic()[member].sent_bytes > 0;
+}
+
 // Returns the addresses at which `member` may be found if its URLs are mistyped: the one at which `node` has reached
 // it, or else some that `stored` has.
 std::set<std::string> FindFallbacks(Group& node, const MemberRecord& stored, NodeId member) {
-  // A certificate for a former host must not be accepted.
+  // A certificate for a former host must not be accepted after a restart.
   if (member == stored.self || node.options().checks_certificate_hosts) return {};
-  // The count of bytes begins anew with each address.
-  if (node.peers().traffic()[member].sent_bytes > 0) return {node.peers().AddressOf(member)};
+  if (HasReached(node.peers(), member)) return {node.peers().AddressOf(member)};
   const auto others = stored.other_addresses.find(member);
   std::set<std::string> addresses = others != stored.other_addresses.end() ? others->second : std::set<std::string>();
   const auto first = stored.addresses.find(member);
@@ -73,6 +77,7 @@ MemberMonitor::MemberMonitor(MemberEnvironment& env, const LogLines& log, Networ
 
 void MemberMonitor::OnMembersChanged() {
   tried_addresses_.clear();
+  reported_.clear();
   was_listed_ = was_listed_ || book_.IsListed();
   if (was_listed_ && ShowsRemoval(book_.ListMembers(), MemberOf(book_.record().self))) LeaveWhenRemoved();
   UpdateAddresses();
@@ -126,6 +131,7 @@ void MemberMonitor::UpdateAddresses() {
     std::set<std::string>& other = others[NodeOf(id)] = FindFallbacks(node_, book_.record(), NodeOf(id));
     other.merge(listed);
     other.erase(address);
+    RememberIfReached(NodeOf(id));
     if (id != MemberOf(book_.record().self) && !keeps_used) node_.SetAddress(NodeOf(id), url->address);
   }
   std::erase_if(others, [&](const auto& entry) { return entry.second.empty() || !addresses.contains(entry.first); });
@@ -140,11 +146,17 @@ void MemberMonitor::UpdateAddresses() {
                       }));
 }
 
+void MemberMonitor::RememberIfReached(NodeId member) {
+  if (HasReached(node_.peers(), member)) reached_[member] = node_.peers().AddressOf(member);
+}
+
 // Makes the node drop a removed member after a delay. The delay lets that member finish its requests and learn
 // that its removal is committed.
 void MemberMonitor::ForgetLater(NodeId member) {
   env_.scheduler().RunAfter(kForgetMicros, lifetime_.Guard([this, member] {
-    if (!MayBeNeeded(node_.state(), member)) node_.Forget(member);
+    if (MayBeNeeded(node_.state(), member)) return;
+    node_.Forget(member);
+    reached_.erase(member);
   }));
 }
 
@@ -192,11 +204,12 @@ void MemberMonitor::TryOtherAddresses() {
   }
 }
 
-// A mistyped `member update` could otherwise take away the majority that its correction needs.
+// A mistyped `member update` could otherwise take away the majority that its correction needs. The address that a
+// member announces is never tried, because it may be that of a copy.
 void MemberMonitor::TryNextAddress(NodeId member, const std::string& first) {
-  Peers& peers = node_.peers();
-  const std::string failing = peers.AddressOf(member);
-  std::set<std::string> addresses = {first, failing};
+  const std::string failing = node_.peers().AddressOf(member);
+  RememberIfReached(member);
+  std::set<std::string> addresses = {first, failing, reached_[member]};
   if (const auto listed = book_.table().find(MemberOf(member)); listed != book_.table().end()) {
     addresses.merge(AddressesOf({listed->second.peerurls().begin(), listed->second.peerurls().end()}));
   }
@@ -205,10 +218,8 @@ void MemberMonitor::TryNextAddress(NodeId member, const std::string& first) {
   if (const auto others = stored.find(member); others != stored.end()) {
     addresses.insert(others->second.begin(), others->second.end());
   }
-  // A member that has connected to this one has announced its address.
-  if (peers.ApplicationVersionOf(member).has_value()) {
-    peers.UnsetAddress(member);
-    addresses.insert(peers.AddressOf(member));
+  if (const auto reported = reported_.find(member); reported != reported_.end()) {
+    addresses.insert(reported->second.begin(), reported->second.end());
   }
   addresses.erase("");
   if (addresses.empty()) return;
@@ -242,7 +253,7 @@ void MemberMonitor::AskWhetherMember(size_t failures) {
 
 void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   if (!page.ok() || page->cluster_id != book_.record().cluster_id) return;
-  AddNewMemberAddresses(*page);
+  LearnAddresses(*page);
   // Nobody can remove a sole voter without it, so such a page comes from another history of the cluster.
   if (IsSoleVoter(node_.state()) || !ShowsRemoval(*page, MemberOf(book_.record().self))) return;
   if (confirmation_timer_.is_set()) return;
@@ -256,9 +267,11 @@ void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
 // `page` is another member's /members response. For each member in it that the local member table lacks, this
 // function gives that member's address to the Raft node. A member that joined while this one was down may now be
 // the leader, and its connections are accepted only if its address is known. Until a leader makes contact, the
-// local table may even be empty.
-void MemberMonitor::AddNewMemberAddresses(const MembersPage& page) {
+// local table may even be empty. The leader may also have moved meanwhile, so the page's URLs are tried too.
+void MemberMonitor::LearnAddresses(const MembersPage& page) {
+  reported_.clear();
   for (const ListedMember& member : page.members) {
+    reported_[NodeOf(member.id)] = AddressesOf(member.peer_urls);
     if (member.id == MemberOf(book_.record().self) || book_.table().contains(member.id)) continue;
     const auto url = FirstUrl(member.peer_urls);
     if (!url.ok()) continue;

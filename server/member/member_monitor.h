@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -52,6 +53,8 @@ class MemberMonitor {
 
  private:
   void UpdateAddresses();
+  // Call this before the node gets another address for `member`.
+  void RememberIfReached(NodeId member);
   void ForgetLater(NodeId member);
   void LeaveWhenRemoved();
   void TryOtherAddresses();
@@ -60,7 +63,7 @@ class MemberMonitor {
   // Asks the next member for its page, unless `failures` says that each has just failed to answer.
   void AskWhetherMember(size_t failures);
   void OnPage(const absl::StatusOr<MembersPage>& page);
-  void AddNewMemberAddresses(const MembersPage& page);
+  void LearnAddresses(const MembersPage& page);
 
   MemberEnvironment& env_;
   const LogLines& log_;
@@ -79,6 +82,9 @@ class MemberMonitor {
   std::unique_ptr<HttpGet> members_request_;
   size_t members_asked_ = 0;
   std::set<std::string> tried_addresses_;  // These have been logged since the members last changed.
+  std::map<NodeId, std::string> reached_;  // Each member has last answered at this address.
+  // The last page has listed these addresses. They are newer than the table if this member has missed an update.
+  std::map<NodeId, std::set<std::string>> reported_;
   Timer ask_timer_;
   Timer address_timer_;
   Timer confirmation_timer_;

@@ -26,8 +26,13 @@ void PeerMonitor::OnDisconnected(NodeId peer, const absl::Status& why, bool was_
   state.reach = was_up ? Reach::kUnknown : Reach::kDown;
   if (was_up) ++state.losses;
   ++state.failures;
-  // The refusal travels as text, which this same program has written (runtime/codec/hello.cc).
+  // The refusal travels as text, which this same program has written (runtime/codec/hello.cc, runtime/peers).
   state.conflict = absl::StrContains(why.message(), "has reached itself") ? std::string(why.message()) : "";
+  if (absl::StrContains(why.message(), "etcdctl member update")) {
+    seldom_.Warn("another member does not reach this one at its registered peer URL",
+                 {{"member", name_of_(peer)}, {"why", std::string(why.message())}});
+    return;
+  }
   const bool logged = seldom_.Info(was_up ? "lost the connection to a member" : "a member cannot be reached",
                                    {{"member", name_of_(peer)}, {"why", std::string(why.message())}});
   if (logged) state.logged_up = false;

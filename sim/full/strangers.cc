@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "runtime/memory/memory_entropy.h"
 #include "runtime/peers/peers.h"
 #include "sim/wires.h"
 
@@ -29,11 +30,11 @@ runtime::PeersOptions OptionsOf(const Scenario& scenario, uint32_t number) {
 }  // namespace
 
 struct Strangers::Member final : runtime::MessageReceiver {
-  Member(Strangers& all, runtime::MemoryNetwork& network, uint32_t member)
+  Member(Strangers& all, runtime::MemoryNetwork& network, const runtime::PeersOptions& options)
       : world(all.world_),
-        number(member),
+        entropy(options.self.number),
         host(network, all.tasks_, StackWires::kClientHost),
-        peers(all.tasks_, all.entropy_, host, OptionsOf(world.scenario, member), nullptr) {
+        peers(all.tasks_, entropy, host, options, nullptr) {
     (void)peers.Listen();
     peers.SetReceiver(0, this);
     peers.SetNoteReceiver(0, [this](NodeId source, std::string_view) { Hear(source, "a note"); });
@@ -46,19 +47,19 @@ struct Strangers::Member final : runtime::MessageReceiver {
   }
 
   World& world;
-  const uint32_t number;
+  runtime::MemoryEntropy entropy;
   runtime::MemoryHost host;
   runtime::Peers peers;
 };
 
 Strangers::Strangers(World& world, runtime::MemoryNetwork& network, const std::vector<StackNode*>& nodes)
-    : world_(world), nodes_(nodes), tasks_(world, 0, Lane::kNetwork, clock_, life_), entropy_(world.choices) {
+    : world_(world), network_(network), nodes_(nodes), tasks_(world, 0, Lane::kNetwork, clock_, life_) {
   for (uint32_t number = 1; number <= nodes.size(); ++number) {
-    members_.push_back(std::make_unique<Member>(*this, network, number));
+    members_.push_back(std::make_unique<Member>(*this, network, OptionsOf(world.scenario, number)));
   }
 }
 
-Strangers::~Strangers() { members_.clear(); }
+Strangers::~Strangers() = default;
 
 void Strangers::Strike() {
   for (StackNode* node : nodes_) node->CorrectAddress();
@@ -67,12 +68,27 @@ void Strangers::Strike() {
   const auto peer = static_cast<uint32_t>(1 + world_.choices.Below(nodes_.size()));
   if (!node.up() || peer == node.id().number) return;
   world_.Inject(Fault::kWrongAddress, FaultPhase::kOnce, node.id(), nodes_[peer - 1]->id());
-  if (world_.choices.Below(2) == 0) return node.MistakeAddress(nodes_[peer - 1]->id(), AddressOf(peer));
+  const uint64_t kind = world_.choices.Below(3);
+  if (kind == 0) return node.MistakeAddress(nodes_[peer - 1]->id(), AddressOf(peer));
+  if (kind == 2) return CallAsCopy(nodes_[peer - 1]->id(), node);
   // Here the foreign node is the one that is configured with a wrong address. It connects to a simulated node, using
   // a peer id that both clusters have.
   Member& caller = *members_[peer - 1];
   caller.peers.SetAddress(node.id(), StackWires::Address(node.id().number));
   caller.peers.Send({0, {{peer, 0}, node.id(), kTheirTerm, Heartbeat{0, 1}}, {}});
+}
+
+// The copy has the original's cluster, id and announced address, so nothing in its handshake gives it away.
+void Strangers::CallAsCopy(NodeId original, StackNode& node) {
+  runtime::PeersOptions options = OptionsOf(world_.scenario, original.number);
+  options.cluster = node.group().options().cluster;
+  options.self = original;
+  options.listen_address = "copy:1";
+  options.announced_address = StackWires::Address(original.number);
+  copy_.reset();
+  copy_ = std::make_unique<Member>(*this, network_, options);
+  copy_->peers.SetAddress(node.id(), StackWires::Address(node.id().number));
+  copy_->peers.Send({0, {original, node.id(), kTheirTerm, Heartbeat{0, 1}}, {}});
 }
 
 void Strangers::Handle(const QueuedEvent& event) {

@@ -2,7 +2,8 @@
 //
 // An operator gives a node the address of a foreign node instead of a peer's, or the other way round. The foreign
 // members have the same ids but different terms, so accepting any of their messages would do harm. Both sides must
-// refuse the connection during the handshake.
+// refuse the connection during the handshake. The caller may also be a copy of a member, which runs where nobody has
+// registered it. No node may believe it.
 #ifndef LOCKSTEP_SIM_FULL_STRANGERS_H_
 #define LOCKSTEP_SIM_FULL_STRANGERS_H_
 
@@ -31,13 +32,16 @@ class Strangers {
  private:
   struct Member;
 
+  void CallAsCopy(NodeId original, StackNode& node);
+
   World& world_;
+  runtime::MemoryNetwork& network_;
   const std::vector<StackNode*>& nodes_;
   sim::Clock clock_;
   const uint32_t life_ = 1;
   LaneScheduler tasks_;
-  NodeEntropy entropy_;
   std::vector<std::unique_ptr<Member>> members_;
+  std::unique_ptr<Member> copy_;
 };
 
 }  // namespace lockstep::sim

@@ -89,8 +89,10 @@ void Administrator::Maintain(const Host& host) {
       request.set_id(other_id);
       // Nobody listens at a mistyped URL.
       if (choices.Below(2) == 0) request.add_peerurls(PeerUrl(other->number()) + "0");
-      // Two members that have never met cannot find each other by mistyped URLs alone.
-      const bool have_met = std::ranges::all_of(fleet_.Members(), &Host::is_ready);
+      // A member that has never known the right URL cannot find the other by a mistyped one alone.
+      const bool have_met = std::ranges::all_of(fleet_.Serving(), [other](const Host* each) {
+        return each->is_ready() && each->store()->members().all().contains(runtime::MemberOf(other->node_id()));
+      });
       if (request.peerurls().empty() || !have_met || choices.Below(2) == 0)
         request.add_peerurls(PeerUrl(other->number()));
       return Send<pb::MemberUpdateResponse>(host, {"/etcdserverpb.Cluster/MemberUpdate", "/v3/cluster/member/update"},
