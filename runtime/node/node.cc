@@ -7,8 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/descriptors/directory_handle.h"
 #include "runtime/group/backup.h"
+#include "runtime/group/new_cluster.h"
 #include "runtime/group/recorded_observer.h"
 #include "runtime/node/addresses.h"
+#include "runtime/node/former_members.h"
 #include "runtime/node/incarnation.h"
 #include "runtime/node/member_ids.h"
 #include "runtime/node/node_metrics.h"
@@ -141,6 +143,15 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
   auto lock = LockDirectory(loop_, root());
   if (!lock.ok()) return lock.status();
   lock_ = *std::move(lock);
+  if (options_.former.has_value() && FindCluster(*files_).value_or(0) == options_.former->cluster) {
+    auto tls = LoadCertificates(options_.tls_policy);
+    if (!tls.ok()) return tls.status();
+    // The caller's loop may have other work, which must not run within this call.
+    EventLoop loop(loop_.calls());
+    if (!loop.status().ok()) return loop.status();
+    const auto network = OpenNetworkOn(loop, *std::move(tls), TcpOptions{});
+    if (absl::Status status = CheckFormerMembersStopped(loop, *network, options_); !status.ok()) return status;
+  }
   GroupOptions named = options_;
   named.directory = WithDirectoryNames(named.directory);
   if (options_.stamps_directories) {

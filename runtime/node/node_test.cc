@@ -168,6 +168,24 @@ TEST_F(NodeTest, TheLastOneGoesOnAsANewCluster) {
   EXPECT_EQ(Start(left, OptionsOf(left)).code(), absl::StatusCode::kFailedPrecondition);
 }
 
+TEST_F(NodeTest, NoNewClusterBeginsBesideTheFormerMembers) {
+  StartAll();
+  ASSERT_TRUE(ProposeSomewhere("a=1").status.ok());
+  const uint32_t left = leader_;
+  nodes_[left].reset();
+  NodeOptions options = OptionsOf(left);
+  for (uint32_t other = 1; other <= 3; ++other) {
+    if (other != left) nodes_[other]->Run([&](Node& node) { options.addresses[{other, 0}] = node.address(); });
+  }
+  NodeOptions forced = options;
+  forced.former = {.cluster = forced.cluster++};
+  EXPECT_EQ(Start(left, forced).code(), absl::StatusCode::kFailedPrecondition);
+  ASSERT_EQ(Start(left, options), absl::OkStatus());
+  for (auto& node : nodes_) node.reset();
+  ASSERT_EQ(Start(left, forced), absl::OkStatus());
+  EXPECT_EQ(ReadAt(left, "a").reply, "1");
+}
+
 TEST_F(NodeTest, ThreeNodesReplicateAndGoOnAfterARestart) {
   StartAll();
   ASSERT_EQ(ProposeSomewhere("color=green").status, absl::OkStatus());

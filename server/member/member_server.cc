@@ -8,6 +8,7 @@
 #include "server/member/daemon.h"
 #include "server/member/introduction.h"
 #include "server/member/restore/restore_finish.h"
+#include "server/member/rival_search.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -35,7 +36,9 @@ absl::Status CheckPorts(MemberEnvironment& env, const Settings& settings, Seldom
 struct MemberServer::Startup {
   std::unique_ptr<PendingRestore> restore;
   Daemon::Resources resources;
-  std::unique_ptr<Introduction> introduction;  // This object uses the peer network of `resources`.
+  // These two use the peer network of `resources`.
+  std::unique_ptr<Introduction> introduction;
+  std::unique_ptr<RivalSearch> search;
 };
 
 MemberServer::MemberServer(MemberEnvironment& env, Settings settings, const LogLines& log, Callbacks callbacks)
@@ -51,14 +54,14 @@ void MemberServer::Start() {
   startup_ = std::make_unique<Startup>();
   auto restore = FinishRestore(env_, settings_, log_, [this](const absl::Status& status) {
     startup_->restore.reset();
-    AfterStep(status.ok() ? OpenData() : status);
+    AfterStep(status.ok() ? OpenNetwork() : status);
   });
   if (!restore.ok()) return AfterStep(restore.status());
   startup_->restore = *std::move(restore);
-  if (startup_->restore == nullptr) AfterStep(OpenData());
+  if (startup_->restore == nullptr) AfterStep(OpenNetwork());
 }
 
-absl::Status MemberServer::OpenData() {
+absl::Status MemberServer::OpenNetwork() {
   Daemon::Resources& resources = startup_->resources;
   auto jwt = ReadAuthToken(env_, settings_.auth_token);
   if (!jwt.ok()) return jwt.status();
@@ -74,10 +77,30 @@ absl::Status MemberServer::OpenData() {
     if (absl::Status status = CheckPorts(env_, settings_, seldom_, *resources.peers.network); !status.ok())
       return status;
   }
+  auto search =
+      RivalSearch::ForFormerLeader(env_, *resources.peers.network, settings_, AfterSearch(&MemberServer::OpenData));
+  if (!search.ok()) return search.status();
+  startup_->search = *std::move(search);
+  return startup_->search != nullptr ? absl::OkStatus() : OpenData();
+}
+
+std::function<void(const absl::Status&)> MemberServer::AfterSearch(absl::Status (MemberServer::*next)()) {
+  return [this, next](const absl::Status& status) {
+    startup_->search.reset();
+    AfterStep(status.ok() ? (this->*next)() : status);
+  };
+}
+
+absl::Status MemberServer::OpenData() {
+  Daemon::Resources& resources = startup_->resources;
   auto data = MemberData::Open(env_, settings_, log_);
   if (!data.ok()) return data.status();
   resources.data = *std::move(data);
-  if (resources.data->has_identity()) return StartDaemon();
+  if (resources.data->has_identity()) {
+    startup_->search = RivalSearch::ForOriginal(env_.scheduler(), *resources.peers.network, settings_,
+                                                resources.data->record(), AfterSearch(&MemberServer::StartDaemon));
+    return startup_->search != nullptr ? absl::OkStatus() : StartDaemon();
+  }
 
   auto introduction = Introduction::Start(env_, *resources.peers.network, settings_,
                                           [this](const absl::StatusOr<MemberRecord>& record) {

@@ -2,8 +2,9 @@
 //
 // It runs four steps in order:
 // 1. FinishRestore completes a pending restore from a backup, and waits for the other restored members.
-// 2. MemberData::Open opens the data directory.
-// 3. Introduction, which only a new member runs, asks the other members for the cluster id and member id.
+// 2. MemberData::Open opens the data directory. Before a forced start, RivalSearch looks for the former leader.
+// 3. Introduction asks the other members for the ids of a new member. For any other, RivalSearch looks for its
+// original.
 // 4. Daemon runs the Raft node and serves clients.
 //
 // No other code assembles a member: lockstepd runs this class on a PosixEnvironment, and sim/member on a simulated one.
@@ -57,7 +58,10 @@ class MemberServer {
  private:
   struct Startup;
 
+  absl::Status OpenNetwork();
   absl::Status OpenData();
+  // Returns the callback of a RivalSearch, which continues the startup with `next`.
+  std::function<void(const absl::Status&)> AfterSearch(absl::Status (MemberServer::*next)());
   absl::Status StartDaemon();
   // Calls `started` if a startup step has failed or the daemon is now running.
   void AfterStep(const absl::Status& status);

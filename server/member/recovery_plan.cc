@@ -25,7 +25,8 @@ bool HasForgotten(const Inspection& member, const Inspection& witness) {
 
 // Returns true if `member` was stopped as an older copy after it had gone on to pass `witness`.
 bool HasOvertaken(const Inspection& member, const Inspection& witness) {
-  const bool has_passed = std::tie(member.last.term, member.last.index) >= std::tie(witness.last.term, witness.last.index);
+  const bool has_passed =
+      std::tie(member.last.term, member.last.index) >= std::tie(witness.last.term, witness.last.index);
   return !member.refusal.ok() && has_passed && HasForgotten(member, witness);
 }
 

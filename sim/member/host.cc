@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/recovered_sessions.h"
 #include "kvsm/znodes/state.h"
@@ -21,6 +22,20 @@
 namespace lockstep::sim::member {
 
 using runtime::MemoryDisk;
+
+namespace {
+
+// Keeps the members that a forced start into `forced` leaves behind stopped, or lets them start again.
+void HoldFormerMembers(const Context& context, const ClusterRecord& forced, bool holds) {
+  for (Supervisor* const supervisor : context.supervisors) {
+    Host& host = static_cast<Host&>(*supervisor);
+    if (host.cluster() != forced.parent) continue;
+    host.SetHeldDown(holds);
+    if (holds) host.Stop();
+  }
+}
+
+}  // namespace
 
 // Program holds the objects that live in one process.
 struct Host::Program {
@@ -51,6 +66,7 @@ Host::~Host() { Retire(); }
 void Host::Retire() {
   const bool leaves_files = was_ready_ && !world_.over && !is_forgetful() && !mistakes_.damage().has_value();
   cluster_ = nullptr;
+  SetHeldDown(false);
   mistakes_.Clear();
   if (process_ != nullptr) Crash();
   CancelStart();
@@ -206,6 +222,7 @@ void Host::OnStarted() {
   forced_out_count_ = cluster_->forced_out_sessions.size();
   if (std::exchange(is_forcing_, false)) {
     context_.Reach(Goal::kForced);
+    HoldFormerMembers(context_, *cluster_, false);
     // Operators sometimes forget to remove --force-new-cluster afterwards.
     line_.forces_new_cluster = world_.choices.Below(2) != 0;
   }
@@ -310,6 +327,8 @@ void Host::OnFailure(const absl::Status& why) {
   } else if (restore_.is_interrupted() && absl::IsFailedPrecondition(why)) {
     context_.Reach(restore_.has_failed() ? Goal::kStartAfterFailedRestoreRefused : Goal::kPartialRestoreRefused);
     restore_.Repeat();
+  } else if (is_forcing_ && absl::StrContains(why.message(), "first stop all former members")) {
+    HoldFormerMembers(context_, *cluster_, true);
   } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
     context_.Reach(Goal::kJoinRetried);
   } else if (!mistakes_.Explain(why) && !Take(world_, Excuse::kInjectedError, process_->IsInjectedIoError(why))) {

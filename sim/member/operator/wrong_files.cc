@@ -47,6 +47,7 @@ class WrongFiles {
     if (trial >= 9 && IsWholeCluster()) return RollBackAll();
     if (trial == 8 && IsWholeCluster() && voters_.size() >= 3) return StartTwoHistories();
     if (trial == 7 && IsWholeCluster()) return BackUpAlone();
+    if (trial == 5 && IsWholeCluster() && voters_.size() >= 3) return ForceBesideLeader();
     if (trial == 6) return CountSyncsOfForcedStart();
     if (members_.size() >= 3) return context_.world.choices.Below(3) != 0 ? RollBackOne() : RollBackOthers();
     if (host_->line().uses_disk_engine) RollBackKeys();
@@ -254,6 +255,17 @@ class WrongFiles {
           host_->is_ready() ? "WritesKept" : "RemedyWorks", {host_->number(), 0},
           absl::StrCat("a forced start on the newest copy does not serve ", key, ". ", host_->refusal().message()));
     context_.Reach(Goal::kCopiesOfDifferentAgesRefused);
+  }
+
+  void ForceBesideLeader() {
+    if (!Serve(Others())) return;
+    site_.ledger().ExpectNewHistory();
+    host_->line().forces_new_cluster = true;
+    ExpectRefusal("its newest files, with --force-new-cluster, while the others have a leader", newest().Clone());
+    host_->line().forces_new_cluster = false;
+    if (!context_.world.failed() && !Serve(members_))
+      context_.world.Fail("RemedyWorks", {host_->number(), 0},
+                          "the member does not return after a refused forced start");
   }
 
   // A member that has restarted alone cannot know what it lacks. Its refusal names the way to save what it has.

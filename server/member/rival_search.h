@@ -1,0 +1,66 @@
+// RivalSearch keeps a start from making a member or a cluster run twice. It asks for pages on peer URLs before this
+// member listens, and changes no file. An address at which nothing answers proves nothing, and lets the start go on.
+#ifndef LOCKSTEP_SERVER_MEMBER_RIVAL_SEARCH_H_
+#define LOCKSTEP_SERVER_MEMBER_RIVAL_SEARCH_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/clock.h"
+#include "runtime/network.h"
+#include "server/http/http_get.h"
+#include "server/member/environment.h"
+#include "server/member/member_file.h"
+#include "server/member/members_page.h"
+#include "server/member/settings.h"
+
+namespace lockstep::runtime {
+
+class RivalSearch {
+ public:
+  // This callback is called once, from a task of its own, and may destroy the search. Errors: FailedPrecondition.
+  using Done = std::function<void(const absl::Status&)>;
+
+  // The first two arguments of these functions must outlive the result. It is null if there is nobody to ask.
+
+  // Fails if --force-new-cluster would take effect, and a member of the former cluster knows a leader. Further errors:
+  // those of reading the data directory.
+  static absl::StatusOr<std::unique_ptr<RivalSearch>> ForFormerLeader(MemberEnvironment& env, Network& network,
+                                                                      const Settings& settings, Done done);
+  // Fails if the member of `record` already runs at one of its registered peer URLs. A copy of a cluster's only member
+  // has nobody to mislead, and is a store of its own.
+  static std::unique_ptr<RivalSearch> ForOriginal(Scheduler& scheduler, Network& network, const Settings& settings,
+                                                  const MemberRecord& record, Done done);
+
+  RivalSearch(Scheduler& scheduler, Network& network, Done done);
+
+ private:
+  using TakeText = std::function<void(const absl::StatusOr<std::string>&)>;
+  using TakePage = std::function<void(const std::string& address, const MembersPage&)>;
+
+  // Calls `take` for each of `addresses` at which a member of `cluster` answers.
+  void FindMembers(const std::set<std::string>& addresses, uint64_t cluster, int64_t timeout_micros,
+                   const TakePage& take);
+  // The search succeeds when the last request has ended.
+  void Get(const std::string& address, const std::string& path, int64_t timeout_micros, TakeText take);
+  void Refuse(const std::string& why);
+  void Finish(const absl::Status& status);
+
+  Scheduler& scheduler_;
+  Network& network_;
+  Done done_;
+  std::vector<std::unique_ptr<HttpGet>> requests_;
+  size_t open_requests_ = 0;
+  Timer timer_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_RIVAL_SEARCH_H_
