@@ -6,7 +6,7 @@ import shutil
 import tarfile
 import unittest
 
-from members import MemberTest, wait_for
+from members import MemberTest, digests, files_below, peer_url, wait_for
 
 TESTDATA = pathlib.Path(__file__).parent / 'testdata'
 
@@ -87,6 +87,61 @@ class IdentityTest(MemberTest):
         other.kill()
         older.flags = ['--force-new-cluster']
         self.assertEqual(older.start().count(), 5)
+
+    def test_a_copy_of_a_running_member_does_not_start(self):
+        # An only voter needs nobody's vote, so no other member could keep its copy from leading.
+        original = self.member('memory').start()
+        self.add_member(original, 'memory', 2, [1, 2], is_learner=True)
+        original.stop()
+        copy = self.member('memory', 3, flags=['--name=m1'])
+        shutil.copytree(original.directory, copy.directory)
+        original.start()
+        self.assertFalse(copy.try_start())
+        self.assertIn('which already runs at', copy.log())
+
+    def test_a_member_that_has_moved_takes_part_only_after_member_update(self):
+        members = [self.member('memory', number, [1, 2, 3]) for number in (1, 2, 3)]
+        self.start_all(members)
+        first, second, moved = members
+        update = {'ID': moved.id(), 'peerURLs': [peer_url(4)]}
+        moved.stop()
+        second.stop()
+        moved.peer_url = peer_url(4)
+        moved.launch()
+        wait_for(lambda: 'member update' in moved.log(), 'the advice')
+        self.assertNotIn('ready to serve', moved.log())
+        second.start()
+        wait_for(lambda: 'header' in first.call('cluster/member/update', **update), 'member update')
+        self.assertTrue(moved.settle(), moved.log())
+
+    def test_a_member_finds_a_leader_that_has_moved_in_its_absence(self):
+        members = [self.member('memory', number, [1, 2, 3]) for number in (1, 2, 3)]
+        self.start_all(members)
+        first, absent, moved = members
+        update = {'ID': moved.id(), 'peerURLs': [peer_url(4)]}
+        absent.stop()
+        wait_for(lambda: 'header' in first.call('cluster/member/update', **update), 'member update')
+        moved.stop()
+        moved.peer_url = peer_url(4)
+        moved.start()
+        wait_for(lambda: first.call('maintenance/transfer-leadership', targetID=update['ID']) and moved.leads(),
+                 'the transfer of leadership')
+        absent.start()
+
+    def test_a_forced_start_is_refused_while_the_others_have_a_leader(self):
+        members = [self.member('disk', number, [1, 2, 3]) for number in (1, 2, 3)]
+        forced = self.start_all(members)
+        forced.fill(5)
+        # The others are still electing a successor when the forced start asks them.
+        forced.kill()
+        before = files_below(forced.directory), digests(forced.directory)
+        forced.flags = ['--force-new-cluster']
+        self.assertFalse(forced.try_start())
+        self.assertIn('still has a leader', forced.log())
+        self.assertEqual((files_below(forced.directory), digests(forced.directory)), before)
+        next(member for member in members if member is not forced).kill()
+        wait_for(lambda: not any(member.leads() for member in members), 'the last leader to step down')
+        self.assertEqual(forced.start().count(), 5)
 
     def test_a_sole_founder_that_lost_its_disk_stops(self):
         founder = self.member('memory', flags=['--election-timeout=1000']).start()
@@ -187,6 +242,34 @@ class IdentityTest(MemberTest):
         member = self.member('memory').start()
         wait_for(lambda: shutil.rmtree(member.directory, ignore_errors=True) or not member.is_running(), 'the exit')
         self.assertIn('has been deleted while in use', member.log())
+
+    def unpack_copies(self, name, numbers):
+        """Returns members that release 0.4.0 has started on copies of different ages. Their sockets are in `scratch`."""
+        with tarfile.open(TESTDATA / f'004e198-{name}.tar.xz') as archive:
+            archive.extractall(self.scratch)
+        cluster = ','.join(f'm{number}=unix://m{number}:1' for number in (1, 2, 3))
+        members = [self.member('memory', number, [1, 2, 3], [f'--initial-cluster={cluster}']) for number in numbers]
+        for member in members:
+            member.peer_url = f'unix://{member.name}:1'
+            member.launch(cwd=self.scratch)
+        return members
+
+    def test_a_copy_that_waited_in_release_0_4_0_stops_and_can_be_forced(self):
+        [member] = self.unpack_copies('waiting', [1])
+        self.expect_exit(member, 'as an earlier start has found')
+        self.assertIn('--force-new-cluster', member.log())
+        member.flags.append('--force-new-cluster')
+        member.launch(cwd=self.scratch)
+        self.assertTrue(member.settle(), member.log())
+        self.assertEqual(list(member.contents()), ['m100000'])
+
+    def test_copies_that_went_on_in_release_0_4_0_take_part_if_they_had_caught_up(self):
+        caught_up, behind, newest = self.unpack_copies('excused', [1, 2, 3])
+        self.expect_exit(behind, 'as an earlier start has found')
+        for member in caught_up, newest:
+            self.assertTrue(member.settle(), member.log())
+            self.assertEqual(member.count(), 4)
+        wait_for(lambda: 'format 2' in roster_of(caught_up), 'the roster to be rewritten')
 
     def check_migration(self, name, number, engine, keys):
         with tarfile.open(TESTDATA / f'{name}.tar.xz') as archive:
