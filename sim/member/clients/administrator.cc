@@ -7,6 +7,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/maintenance.pb.h"
+#include "kvsm/machine.h"
 #include "server/etcd/service/member_id.h"
 #include "sim/member/clients/workload.h"
 
@@ -90,8 +91,8 @@ void Administrator::Maintain(const Host& host) {
       // Nobody listens at a mistyped URL.
       if (choices.Below(2) == 0) request.add_peerurls(PeerUrl(other->number()) + "0");
       // A member that has never known the right URL cannot find the other by a mistyped one alone.
-      const bool have_met = std::ranges::all_of(fleet_.Serving(), [other](const Host* each) {
-        return each->is_ready() && each->store()->members().all().contains(runtime::MemberOf(other->node_id()));
+      const bool have_met = std::ranges::all_of(fleet_.Serving(), [other_id](const Host* each) {
+        return each->is_ready() && each->store() != nullptr && each->store()->members().all().contains(other_id);
       });
       if (request.peerurls().empty() || !have_met || choices.Below(2) == 0)
         request.add_peerurls(PeerUrl(other->number()));
