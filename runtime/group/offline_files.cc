@@ -14,6 +14,7 @@ class OfflineFiles::OfflineFile final : public File {
   absl::Status Write(uint64_t offset, std::string_view bytes) override { return below_->Write(offset, bytes); }
   absl::Status Preallocate(uint64_t bytes) override { return below_->Preallocate(bytes); }
   absl::Status Sync() override { return below_->Sync(); }
+  void LeaveCache() override { below_->LeaveCache(); }
   absl::StatusOr<uint64_t> Size() const override { return below_->Size(); }
 
   void WriteAndSync(uint64_t offset, std::vector<SharedBytes> parts, Completion done) override {

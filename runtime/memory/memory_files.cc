@@ -302,6 +302,15 @@ class MemoryFile final : public File {
     return absl::OkStatus();
   }
 
+  // The sectors that a failed sync has left in doubt were only in the cache.
+  void LeaveCache() override {
+    for (const uint64_t sector : std::exchange(inode_->doubtful, {})) {
+      std::string before = std::move(inode_->unsynced.extract(sector).mapped());
+      before.resize(std::min(kSectorBytes, inode_->bytes.size() - sector * kSectorBytes), '\0');
+      inode_->bytes.replace(sector * kSectorBytes, before.size(), before);
+    }
+  }
+
   void WriteAndSync(uint64_t offset, std::vector<SharedBytes> parts, Completion done) override {
     // The write is under way at once; only the sync waits. So a crash in between tears it.
     absl::Status status;

@@ -10,6 +10,8 @@ namespace {
 // background work wait for at most one slice. Small segments have small slices, so that simulations have several too.
 constexpr uint64_t kSliceBytesMin = 16 << 10;
 constexpr uint64_t kSliceBytesMax = 256 << 10;
+// A reused file is read instead, in slices of this size.
+constexpr uint64_t kSurveySliceBytes = 4 << 20;
 
 absl::Status WriteZeros(File& file, uint64_t begin, uint64_t end) {
   const std::string zeros(std::min(end - begin, kSliceBytesMax), '\0');
@@ -42,8 +44,9 @@ absl::Status OpenSegment(Files& files, const SegmentPaths& paths, SegmentPool::S
 
 // An Allocation holds the input, the progress and the result of the background work that allocates a segment.
 struct SegmentPool::Allocation {
-  // Runs one step, which takes at most two syncs. Afterwards, the segment has its file unless steps remain.
+  // Runs one step, which takes at most two syncs unless a reused file cannot be read.
   absl::Status Continue(Files& files, const SegmentPaths& paths, bool is_hurried);
+  bool is_done() const { return segment.file != nullptr && (new_bytes != 0 || surveyed_bytes == segment.bytes); }
 
   uint64_t needed = 0;
   uint64_t wanted = 0;
@@ -51,9 +54,14 @@ struct SegmentPool::Allocation {
   Segment segment;
   uint64_t new_bytes = 0;     // This is the size of the new file, or 0 if there is none.
   uint64_t zeroed_bytes = 0;  // The new file is filled up to here.
+  segments::Fingerprints former;
+  uint64_t surveyed_bytes = 0;  // `former` describes the reused file up to here.
 
  private:
+  absl::Status Reuse(Files& files, const SegmentPaths& paths, bool is_hurried);
   absl::Status ProvideFile(Files& files, const SegmentPaths& paths);
+  absl::Status SettleSpare(Files& files);
+  absl::Status ProvideNewFile(Files& files, const SegmentPaths& paths);
   absl::Status BeginNewFile(Files& files, const SegmentPaths& paths, uint64_t bytes);
   absl::Status FillSlice(Files& files, const SegmentPaths& paths, OpenMode mode);
 };
@@ -61,7 +69,7 @@ struct SegmentPool::Allocation {
 absl::Status SegmentPool::Allocation::Continue(Files& files, const SegmentPaths& paths, bool is_hurried) {
   absl::Status status;
   if (new_bytes == 0) {
-    status = ProvideFile(files, paths);
+    status = Reuse(files, paths, is_hurried);
   } else if (is_hurried) {
     // The first slice has made the file's size durable, and the preallocated rest reads as zeros too.
     zeroed_bytes = new_bytes;
@@ -69,7 +77,24 @@ absl::Status SegmentPool::Allocation::Continue(Files& files, const SegmentPaths&
   } else {
     status = FillSlice(files, paths, OpenMode::kReadWrite);
   }
-  return status.ok() && zeroed_bytes == new_bytes ? OpenSegment(files, paths, segment) : status;
+  return status.ok() && new_bytes != 0 && zeroed_bytes == new_bytes ? OpenSegment(files, paths, segment) : status;
+}
+
+// Reads the next slice of an existing file. If there is no such file, or it is unreadable, it begins a new one.
+absl::Status SegmentPool::Allocation::Reuse(Files& files, const SegmentPaths& paths, bool is_hurried) {
+  if (segment.file == nullptr) {
+    absl::Status status = ProvideFile(files, paths);
+    if (status.ok() && new_bytes == 0) status = OpenSegment(files, paths, segment);
+    if (segment.file == nullptr) return status;
+  }
+  const uint64_t begin = surveyed_bytes;
+  surveyed_bytes = is_hurried ? segment.bytes : std::min(segment.bytes, begin + kSurveySliceBytes);
+  if (segments::Survey(*segment.file, paths.Segment(segment.number), begin, surveyed_bytes, former).ok()) {
+    return absl::OkStatus();
+  }
+  segment.file.reset();
+  former.clear();
+  return ProvideNewFile(files, paths);
 }
 
 // Provides the file of the next segment, by keeping an existing one, renaming a released one or beginning a new one.
@@ -79,11 +104,25 @@ absl::Status SegmentPool::Allocation::ProvideFile(Files& files, const SegmentPat
   Segment left{segment.number, 0, nullptr};
   if (OpenSegment(files, paths, left).ok() && left.bytes >= needed) return files.SyncDirectory(paths.directory);
   if (!spare.path.empty()) {
-    const absl::Status status = files.Rename(spare.path, paths.Segment(segment.number));
+    absl::Status status = SettleSpare(files);
+    if (status.ok()) status = files.Rename(spare.path, paths.Segment(segment.number));
     if (!status.ok() && !absl::IsNotFound(status)) return status;
     spare.path.clear();
     if (status.ok()) return files.SyncDirectory(paths.directory);
   }
+  return ProvideNewFile(files, paths);
+}
+
+// Makes reads of the spare return what a power loss would leave of it. Its last mark, for example, was never synced.
+absl::Status SegmentPool::Allocation::SettleSpare(Files& files) {
+  const auto file = files.Open(spare.path, OpenMode::kReadWrite);
+  if (!file.ok()) return file.status();
+  absl::Status status = (*file)->Sync();
+  if (spare.is_doubted || !status.ok()) (*file)->LeaveCache();
+  return status;
+}
+
+absl::Status SegmentPool::Allocation::ProvideNewFile(Files& files, const SegmentPaths& paths) {
   const absl::Status status = BeginNewFile(files, paths, wanted);
   if (!absl::IsResourceExhausted(status) || needed == wanted) return status;
   return BeginNewFile(files, paths, needed);
@@ -122,7 +161,19 @@ absl::Status CreateSegment(Files& files, const SegmentPaths& paths, uint32_t num
 SegmentPool::SegmentPool(Files& files, SegmentPaths paths, uint64_t spare_bytes_max, Completion allocated)
     : files_(files), paths_(std::move(paths)), spare_bytes_max_(spare_bytes_max), allocated_(std::move(allocated)) {}
 
-SegmentPool::Segment SegmentPool::TakeNext() { return std::exchange(next_, {next_.number + 1, 0, nullptr}); }
+void SegmentPool::Start(Segment next) {
+  next_ = std::move(next);
+  first_undoubted_ = next_.number;
+  // If the file cannot be read, an allocation tries again and then replaces it.
+  if (HasNext() && !segments::Survey(*next_.file, paths_.Segment(next_.number), 0, next_.bytes, next_former_).ok()) {
+    next_.file.reset();
+  }
+}
+
+SegmentPool::Segment SegmentPool::TakeNext() {
+  sealer_.Begin(next_.number, next_.bytes, std::exchange(next_former_, {}));
+  return std::exchange(next_, {next_.number + 1, 0, nullptr});
+}
 
 void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
   if (is_allocating_) return;
@@ -149,10 +200,11 @@ void SegmentPool::ContinueAllocating(const std::shared_ptr<Allocation>& made) {
   files_.RunInBackground(
       [&files = files_, paths = paths_, made, hurried = is_hurried_] { return made->Continue(files, paths, hurried); },
       lifetime_.Guard([this, made](const absl::Status& status) {
-        if (status.ok() && made->segment.file == nullptr) return ContinueAllocating(made);
+        if (status.ok() && !made->is_done()) return ContinueAllocating(made);
         is_allocating_ = false;
         allocation_ = status;
         next_ = std::move(made->segment);
+        next_former_ = std::move(made->former);
         if (!made->spare.path.empty()) spares_.push_back(made->spare);
         allocated_(status);
       }));
@@ -167,7 +219,7 @@ void SegmentPool::Release(uint32_t number, uint64_t bytes, bool is_reusable) {
   const bool is_needed = !HasNext() && !is_allocating_ && spares_.empty();
   if (!is_reusable || (!is_needed && spare_bytes() + bytes > spare_bytes_max_)) return Remove(path);
   const std::string spare = paths_.Spare(++last_spare_);
-  spares_.push_back({spare, bytes});
+  spares_.push_back({spare, bytes, number < first_undoubted_});
   files_.RunInBackground([&files = files_, path, spare] { return files.Rename(path, spare); },
                          lifetime_.Guard([this, path, spare](const absl::Status& status) {
                            if (status.ok()) return;

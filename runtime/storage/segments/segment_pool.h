@@ -2,7 +2,7 @@
 //
 // A file gets a segment's name only once it has its full size, and is written only once that name is durable. The
 // `Files` interface runs background work in order, so a read that was queued before a segment's release finds the
-// segment intact.
+// segment intact. The pool also reads what a reused file holds, which the seals of its writes need (seal.h).
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SEGMENTS_SEGMENT_POOL_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SEGMENTS_SEGMENT_POOL_H_
 
@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "runtime/files.h"
 #include "runtime/lifetime.h"
+#include "runtime/storage/segments/seal.h"
 
 namespace lockstep::runtime {
 
@@ -46,7 +47,12 @@ class SegmentPool {
   SegmentPool(Files& files, SegmentPaths paths, uint64_t spare_bytes_max, Completion allocated);
 
   // Sets the next segment. Call it once, before the other methods.
-  void Start(Segment next) { next_ = std::move(next); }
+  void Start(Segment next);
+
+  // Returns the sealer of the current segment. The log resumes it at its start, and TakeNext moves it on.
+  segments::Sealer& sealer() { return sealer_; }
+  // Reports that a write to the current segment has failed, so that the page cache may differ from the disk.
+  void DoubtCurrent() { first_undoubted_ = next_.number; }
 
   // Returns true if the next segment is ready and has at least this size.
   bool HasNext(uint64_t bytes = 0) const { return next_.file != nullptr && next_.bytes >= bytes; }
@@ -74,6 +80,7 @@ class SegmentPool {
   struct Spare {
     std::string path;
     uint64_t bytes = 0;
+    bool is_doubted = false;  // A write to the file may have failed.
   };
   struct Allocation;
 
@@ -86,6 +93,9 @@ class SegmentPool {
   uint64_t spare_bytes_max_;
   const Completion allocated_;
   Segment next_;
+  segments::Fingerprints next_former_;
+  segments::Sealer sealer_;
+  uint32_t first_undoubted_ = 0;  // No write to this segment or a later one has failed, in any process.
   bool is_allocating_ = false;
   bool is_hurried_ = false;
   absl::Status allocation_;

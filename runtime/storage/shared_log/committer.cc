@@ -21,7 +21,8 @@ constexpr uint64_t kSlackSegments = 2;
 // A garbage collection step copies at least this many bytes of live records. With smaller steps, the frame headers
 // written with the copies would themselves be enough garbage to trigger another pass.
 constexpr uint64_t kStepBytesMin = 256;
-constexpr uint64_t kRequestBytesMax = kFileBytesMax - FrameWriter::kSegmentOverheadBytes;
+// The rest of the largest segment is more than its headers and the seal need.
+constexpr uint64_t kRequestBytesMax = kFileBytesMax - kFileBytesMax / 64;
 
 }  // namespace
 
@@ -123,7 +124,7 @@ void Committer::StartFrame() {
 
 bool Committer::MakeRoom(uint64_t bytes) {
   if (bytes <= writer_.room()) return true;
-  if (!pool_.HasNext(bytes + FrameWriter::kSegmentOverheadBytes)) {
+  if (!pool_.HasNext(FrameWriter::SegmentBytesFor(bytes))) {
     Allocate(bytes);
     pool_.Hurry();
     return false;
@@ -188,7 +189,7 @@ void Committer::BackOff() {
 
 void Committer::Allocate(uint64_t record_bytes) {
   const uint64_t usual = RoundUpToBlock(options_.segment_bytes);
-  const uint64_t needed = std::max(usual, RoundUpToBlock(record_bytes + FrameWriter::kSegmentOverheadBytes));
+  const uint64_t needed = std::max(usual, FrameWriter::SegmentBytesFor(record_bytes));
   const uint64_t roomy = std::max(largest_request_, record_bytes) * kRequestsPerSegment;
   const uint64_t growth = std::min(std::bit_ceil((roomy + usual - 1) / usual), kGrowthMax);
   pool_.Allocate(needed, std::max(needed, usual * growth));

@@ -139,8 +139,8 @@ void EncodeFrame(uint32_t salt, LogAddress address, std::span<const GroupRecord>
     if (record.payload.bytes.size() < kOwnPartBytes) copied_bytes += record.payload.bytes.size();
   }
   const size_t begin = out.last.size();
-  // Reserve one extra block, because the writer later pads the frame with zeros up to a block boundary.
-  out.last.reserve(begin + copied_bytes + (records.empty() ? 0 : kBlockBytes));
+  // Reserve two extra blocks, because the writer later adds zeros and the seal.
+  out.last.reserve(begin + copied_bytes + (records.empty() ? 0 : 2 * kBlockBytes));
   out.last.resize(begin + FirstPayloadOffset(records.size()), '\0');
   char* const at = &out.last[begin];
   for (size_t i = 0; i < records.size(); ++i) StoreHead(at + FirstPayloadOffset(i), records[i]);

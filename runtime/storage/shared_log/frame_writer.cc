@@ -5,8 +5,18 @@
 #include <utility>
 
 #include "core/check.h"
+#include "runtime/storage/segments/seal.h"
+#include "runtime/storage/wal/newest_segment.h"
 
 namespace lockstep::runtime::shared_log {
+
+uint64_t FrameWriter::SegmentBytesFor(uint64_t record_bytes) {
+  // room() leaves space for the seal of a frame that fills the segment, so the size is raised until that fits too.
+  const uint64_t used = kFileHeaderBytes + FrameBytes(record_bytes);
+  uint64_t bytes = RoundUpToBlock(used);
+  while (bytes < used + segments::SealRoom(bytes)) bytes = RoundUpToBlock(used + segments::SealRoom(bytes));
+  return bytes;
+}
 
 absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   salt_ = recovered.salt;
@@ -16,21 +26,28 @@ absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   needs_mark_ = recovered.last_frame.records > 0;
   tail_ = recovered.unproven.substr(recovered.unproven.size() - end_.address.offset % kBlockBytes);
 
-  auto file = files_.Open(FilePath(options_.directory, kSegmentPrefix, current_segment()), OpenMode::kReadWrite);
+  const std::string current = FilePath(options_.directory, kSegmentPrefix, current_segment());
+  auto file = files_.Open(current, OpenMode::kReadWrite);
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
   // Write the last frame again, because a killed process or a failed sync may have left it only in the page cache.
-  // Also zero the space of two frame headers after it. A crash may have left a torn empty frame there (see Mark),
-  // followed by an intact frame that this recovery discarded. Once the torn frame is overwritten, a later recovery
-  // could otherwise reach the discarded frame and bring its records back.
-  const std::string bytes = recovered.unproven + std::string(std::min(free_bytes(), 2 * kFrameHeaderBytes), '\0');
-  absl::Status status = file_->Write(end_.address.offset - recovered.unproven.size(), bytes);
-  if (status.ok()) status = file_->Sync();
+  absl::Status status = pool_.sealer().Resume(*file_, current, {salt_, current_segment()}, recovered.unproven,
+                                              end_.address.offset, end_.address.offset);
   if (status.ok()) status = files_.SyncDirectory(options_.directory);
   for (const std::string& path : recovered.garbage) {
     if (status.ok()) status = files_.Remove(path);
   }
+  if (status.ok()) status = RecordNewestSegment();
   return status.ok() ? AdoptNextSegment(recovered) : status;
+}
+
+// The last process may not have synced the file `newest`. A full disk must not prevent a start, however.
+absl::Status FrameWriter::RecordNewestSegment() {
+  absl::Status saved = SaveNewestSegment(files_, options_.directory, salt_, current_segment());
+  if (!saved.ok() && !absl::IsResourceExhausted(saved)) return saved;
+  auto file = OpenNewestSegment(files_, options_.directory);
+  if (file.ok()) newest_ = *std::move(file);
+  return absl::IsNotFound(file.status()) ? absl::OkStatus() : file.status();
 }
 
 // Tells the pool which segment comes next. If the highest-numbered segment file found at recovery was preallocated
@@ -53,7 +70,9 @@ uint64_t FrameWriter::free_bytes() const {
   return is_abandoned_ ? 0 : segments_.at(current_segment()).file_bytes - end_.address.offset;
 }
 
-uint64_t FrameWriter::room() const { return free_bytes() - std::min(free_bytes(), kFrameHeaderBytes + kReservedBytes); }
+uint64_t FrameWriter::room() const {
+  return free_bytes() - std::min(free_bytes(), kFrameHeaderBytes + segments::SealRoom(free_bytes() + kFileHeaderBytes));
+}
 
 bool FrameWriter::has_room_for_empty_frame() const { return free_bytes() >= kFrameHeaderBytes; }
 
@@ -80,10 +99,11 @@ void FrameWriter::Write(std::span<const GroupRecord> records, uint32_t first_seg
   const uint64_t offset = at.offset - tail_.size();
   // `tail_` can be updated before the write, because after a failed write nothing more is appended to this segment.
   tail_ = segments::TailOf(bytes.parts, bytes.last, end.address.offset % kBlockBytes);
-  bytes.last.append(RoundUpToBlock(end.address.offset) - end.address.offset, '\0');
-  if (!bytes.last.empty()) bytes.parts.emplace_back(std::move(bytes.last));
+  const uint64_t synced = synced_.address.segment == at.segment ? synced_.address.offset : 0;
+  pool_.sealer().Seal(offset, synced, bytes.parts, std::move(bytes.last));
   const auto written = [this, at, end, header, done = std::move(done)](const absl::Status& status) {
     if (!status.ok()) {
+      pool_.DoubtCurrent();
       is_abandoned_ = true;
       return done(status);
     }
@@ -96,7 +116,15 @@ void FrameWriter::Write(std::span<const GroupRecord> records, uint32_t first_seg
     }
     done(at);
   };
-  file_->WriteAndSync(offset, std::move(bytes.parts), lifetime_.Guard(written));
+  Completion completion = lifetime_.Guard(written);
+  if (at.segment > last_segment_ && newest_ != nullptr) {
+    // No earlier frame names this segment. The frame is acknowledged only once the segment's loss would be noticed.
+    completion = lifetime_.Guard([this, at, then = std::move(completion)](const absl::Status& status) {
+      if (!status.ok()) return then(status);
+      UpdateNewestSegment(*newest_, salt_, at.segment, then);
+    });
+  }
+  file_->WriteAndSync(offset, std::move(bytes.parts), std::move(completion));
 }
 
 void FrameWriter::Mark() {

@@ -25,11 +25,8 @@ namespace lockstep::runtime::shared_log {
 
 class FrameWriter {
  public:
-  // This many bytes at the end of each segment are reserved for empty frames, which must be writable even when the
-  // disk is full.
-  static constexpr uint64_t kReservedBytes = 6 * kFrameHeaderBytes;
-  // A new segment needs this many bytes in addition to the records of its first frame.
-  static constexpr uint64_t kSegmentOverheadBytes = kFileHeaderBytes + kFrameHeaderBytes + kReservedBytes;
+  // Returns a size at which a new segment has room for a frame with `record_bytes` of records.
+  static uint64_t SegmentBytesFor(uint64_t record_bytes);
 
   // The references must outlive this object.
   FrameWriter(Files& files, const SharedLogOptions& options, SegmentPool& pool)
@@ -39,7 +36,8 @@ class FrameWriter {
   // are no longer needed, and starts the SegmentPool.
   absl::Status Resume(const RecoveredFiles& recovered);
 
-  // Returns how many bytes of records fit into one more frame of the current segment.
+  // Returns how many bytes of records fit into one more frame of the current segment. Empty frames, which must be
+  // writable even when the disk is full, may also use the place of the last seal.
   uint64_t room() const;
   bool has_room_for_empty_frame() const;
   // Returns true if a durable frame records that the next segment exists, so that recovery would detect its loss.
@@ -70,6 +68,7 @@ class FrameWriter {
   };
 
   absl::Status AdoptNextSegment(const RecoveredFiles& recovered);
+  absl::Status RecordNewestSegment();
   uint64_t free_bytes() const;
 
   Files& files_;
@@ -80,6 +79,8 @@ class FrameWriter {
   uint32_t last_segment_ = 0;  // Holds FrameHeader::last_segment of the last durable frame.
 
   std::unique_ptr<File> file_;  // Frames are appended to this segment file.
+  // This file names a segment that no frame has announced. It is null if a full disk had no room for it.
+  std::unique_ptr<File> newest_;
   End synced_;
   // Holds the end of the written data. It is ahead of `synced_` in two cases: Mark() has written an empty frame
   // without syncing it, or the writer has moved to a new segment and has not synced a frame there yet.

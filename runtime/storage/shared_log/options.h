@@ -28,7 +28,7 @@ struct SharedLogOptions {
   // commits less, and reclaims the space of an idle log more slowly.
   uint64_t rewrite_step_bytes = 256 << 10;
   // After this long without a commit, the log writes a marker saying that the last commit is durable. Until then,
-  // recovery would mistake damage to that commit for a torn write. The marker costs one write and no sync.
+  // recovery takes a sector of that commit that has its former content for a torn write. The marker costs no sync.
   int64_t mark_micros = 10'000;
   // After an error, the log waits this long before it resumes segment preallocation and garbage collection.
   int64_t retry_micros = 1'000'000;

@@ -8,6 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "runtime/storage/segments/seal.h"
+#include "runtime/storage/wal/newest_segment.h"
 
 namespace lockstep::runtime::shared_log {
 namespace {
@@ -30,6 +32,7 @@ class Recovery {
     if (status.ok()) status = FindEnd();
     if (status.ok()) status = CheckBehindEnd();
     if (status.ok()) status = CheckExtent();
+    if (status.ok()) status = CheckNewest();
     if (status.ok()) status = ReplayChain();
     if (!status.ok()) return status;
     if (status = index_.FinishReplay(); !status.ok()) {
@@ -151,7 +154,8 @@ class Recovery {
   }
 
   // Checks the data after the last valid frame, which is normally a torn write. It is reported as corruption if it
-  // contains a frame whose header shows that the log had been synced beyond that last valid frame.
+  // contains a frame whose header shows that the log had been synced beyond that last valid frame, or if its seal
+  // shows that it is not torn.
   absl::Status CheckBehindEnd() {
     const LogAddress end = result_.end;
     for (auto at = result_.segments.find(end.segment); at != result_.segments.end(); ++at) {
@@ -160,7 +164,9 @@ class Recovery {
       const auto content = is_last ? last_content_ : Read(segment, kFileBytesMax, true);
       if (!content.ok()) return content.status();
       const auto header = DecodeFileHeader(content->view());
-      bool is_used = header.ok() && header->segment == segment;
+      const bool is_begun = header.ok() && header->segment == segment;
+      const uint64_t valid_bytes = is_last ? end.offset : 0;
+      uint64_t torn_end = valid_bytes;
       for (uint64_t offset = is_last ? end.offset : kFileHeaderBytes; offset < content->size(); offset += 8) {
         const auto frame = DecodeFrameHeader(content->view(), result_.salt, AddressOf(segment, offset));
         if (!frame.has_value()) continue;
@@ -170,10 +176,16 @@ class Recovery {
                          absl::StrCat("there is no valid frame, but the one at offset ", offset, " of ",
                                       PathOf(segment), " shows that one was written"));
         }
-        is_used = true;
-        result_.torn_bytes += frame->bytes;
+        torn_end = std::max(torn_end, offset + frame->bytes);
       }
-      result_.ends_with_unused_segment = !is_used;
+      const auto remainder = segments::JudgeRemainder(content->view(), {result_.salt, segment}, valid_bytes);
+      if (!remainder.damage.empty()) {
+        return Damaged(AddressOf(segment, valid_bytes),
+                       absl::StrCat("there is no valid frame, but ", remainder.damage));
+      }
+      torn_end = std::max(torn_end, remainder.torn_end);
+      result_.torn_bytes += torn_end - valid_bytes;
+      result_.ends_with_unused_segment = !is_begun && torn_end == 0;
     }
     return absl::OkStatus();
   }
@@ -208,6 +220,14 @@ class Recovery {
     }
     if (highest < UINT32_MAX) return absl::OkStatus();
     return Damaged({highest, 0}, "the segment has the highest possible number");
+  }
+
+  // Checks that the log reaches the segment in the file `newest`, which covers those that no frame has announced.
+  absl::Status CheckNewest() const {
+    const auto newest = ReadNewestSegment(files_, options_.directory, result_.salt);
+    if (!newest.ok() || *newest <= result_.end.segment) return newest.status();
+    if (result_.segments.contains(*newest)) return Damaged({*newest, 0}, "the segment has lost its frames");
+    return absl::DataLossError(absl::StrCat(PathOf(*newest), " is missing", kAdvice));
   }
 
   // Replays the needed segments. The first frame of each segment records where the valid data before it ends, so

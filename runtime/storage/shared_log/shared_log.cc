@@ -8,6 +8,7 @@
 #include "runtime/storage/shared_log/committer.h"
 #include "runtime/storage/shared_log/format.h"
 #include "runtime/storage/shared_log/replica_log.h"
+#include "runtime/storage/wal/newest_segment.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -59,6 +60,7 @@ absl::Status SharedLog::Create(Files& files, Entropy& entropy, const SharedLogOp
     if (!shared_log::NumberInFileName(name, shared_log::kSegmentPrefix).has_value()) continue;
     return absl::AlreadyExistsError(absl::StrCat(options.directory, " already holds a shared log"));
   }
+  if (absl::Status status = ForgetNewestSegment(files, options.directory); !status.ok()) return status;
   const auto salt = static_cast<uint32_t>(entropy.Draw());
   const uint64_t bytes = shared_log::RoundUpToBlock(options.segment_bytes);
   shared_log::GatheredBytes content{{},

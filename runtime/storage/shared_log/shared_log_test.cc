@@ -306,8 +306,8 @@ TEST_F(SharedLogTest, AMostlyLiveLogIsNotRewritten) {
   EXPECT_LE(log_->stats().segments, 4U);
   log_->RemoveSpares();
   Settle();
-  EXPECT_EQ(log_->stats().file_bytes, disk_.used_bytes());
-  EXPECT_LE(disk_.used_bytes(), 5 * kTestSegmentBytes);
+  EXPECT_EQ(log_->stats().file_bytes, disk_.used_bytes() - disk_.Content("shared-log/newest").size());
+  EXPECT_LE(log_->stats().file_bytes, 5 * kTestSegmentBytes);
 }
 
 TEST_F(SharedLogTest, RewritingProceedsInSteps) {
@@ -361,7 +361,8 @@ TEST_F(SharedLogTest, DetectsMissingAndTruncatedSegments) {
   Settle();
   Close();
   const MemoryDisk intact = disk_.Clone();
-  const std::vector<std::string> paths = intact.Paths();
+  std::vector<std::string> paths = intact.Paths();
+  std::erase(paths, "shared-log/newest");
   ASSERT_GE(paths.size(), 4U);
   for (size_t first = 0; first < paths.size(); ++first) {
     for (size_t last = first; last < paths.size() && last - first + 1 < paths.size(); ++last) {
@@ -377,6 +378,35 @@ TEST_F(SharedLogTest, DetectsMissingAndTruncatedSegments) {
       EXPECT_TRUE(absl::IsDataLoss(status) && absl::StrContains(status.message(), paths[first])) << status;
     }
   }
+}
+
+TEST_F(SharedLogTest, DetectsTheLossOfSegmentsThatNoFrameHasAnnounced) {
+  ASSERT_TRUE(Create(1).ok());
+  Settle();
+  // Segments 1 and 2 are abandoned, so no durable frame names segment 3.
+  for (int failure = 0; failure < 2; ++failure) {
+    faults_.frame_write = absl::InternalError("I/O error");
+    ASSERT_FALSE(Append(1, 10).ok());
+    faults_.frame_write = absl::OkStatus();
+    clock_.Advance(1000);
+  }
+  ASSERT_TRUE(Append(1, 10).ok());
+  Close();
+  disk_.Crash([] { return false; });
+  ASSERT_NE(disk_.Content(SegmentPath(3)).find("bbbbbbbbbb"), std::string::npos);
+  const MemoryDisk intact = disk_.Clone();
+  for (const uint32_t number : {3, 4}) disk_.Remove(SegmentPath(number));
+  const absl::Status status = Reopen();
+  EXPECT_TRUE(absl::IsDataLoss(status) && absl::StrContains(status.message(), SegmentPath(3) + " is missing"))
+      << status;
+  // The logs of earlier releases lack the file, and get it at a start.
+  disk_ = intact.Clone();
+  disk_.Remove("shared-log/newest");
+  ASSERT_TRUE(Reopen().ok());
+  EXPECT_EQ(last_[1], 1U);
+  Close();
+  for (const uint32_t number : {3, 4}) disk_.Remove(SegmentPath(number));
+  EXPECT_TRUE(absl::IsDataLoss(Reopen()));
 }
 
 TEST_F(SharedLogTest, AFlippedBitIsDetectedOrHarmless) {
@@ -425,14 +455,19 @@ TEST_F(SharedLogTest, AFrameBehindATornMarkDoesNotComeBack) {
   ASSERT_TRUE(Create(1).ok());
   Settle();
   ASSERT_TRUE(Append(1, 8).ok());
-  const size_t mark = disk_.Content(SegmentPath(1)).find("bbbbbbbb") + 8;
+  // The second entry's frame ends where the mark fills a sector.
+  const size_t used = disk_.Content(SegmentPath(1)).find("bbbbbbbb") + 8;
+  const size_t mark = 2 * kSectorBytes - shared_log::kFrameHeaderBytes;
+  ASSERT_TRUE(Append(1, static_cast<uint32_t>(mark - used - shared_log::FirstPayloadOffset(1))).ok());
   log_->Flush();
   ASSERT_TRUE(Append(1, 8).ok());
   Close();
-  disk_.Damage(SegmentPath(1), mark, 1);
+  std::string content = disk_.Content(SegmentPath(1));
+  disk_.SetContent(SegmentPath(1),
+                   content.replace(mark, shared_log::kFrameHeaderBytes, shared_log::kFrameHeaderBytes, '\0'));
   for (int restart = 0; restart < 2; ++restart) {
     ASSERT_TRUE(Reopen().ok());
-    EXPECT_EQ(last_[1], 1U);
+    EXPECT_EQ(last_[1], 2U);
   }
 }
 

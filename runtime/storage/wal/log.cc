@@ -7,6 +7,7 @@
 #include "core/check.h"
 #include "runtime/codec/configuration_codec.h"
 #include "runtime/storage/segments/blocks.h"
+#include "runtime/storage/segments/seal.h"
 #include "runtime/storage/segments/segment_pool.h"
 #include "runtime/storage/wal/newest_segment.h"
 
@@ -102,17 +103,18 @@ void WriteAheadLog::Commit(Completion done) {
 
 bool WriteAheadLog::Fits() const {
   if (tainted_) return false;
-  uint64_t bytes = kRecordHeaderBytes;  // Of the mark behind it.
+  uint64_t bytes = 0;
   for (const Record& record : writing_->records) bytes += EncodedBytes(record);
-  return end_.address.offset + bytes <= segments_.rbegin()->second.bytes;
+  return end_.address.offset + bytes + segments::SealRoom(bytes) <= segments_.rbegin()->second.bytes;
 }
 
 // Puts a record that begins the next segment before the batch, and writes it there once that segment is ready.
 void WriteAheadLog::BeginNextSegment() {
-  uint64_t bytes = kSegmentHeaderBytes + kRecordHeaderBytes;
+  uint64_t bytes = kSegmentHeaderBytes;
   Record begin = index_.InBrief();
   for (const Record& record : writing_->records) bytes += EncodedBytes(record);
   bytes += EncodedBytes(begin);
+  bytes += segments::SealRoom(bytes);
   if (bytes > UINT32_MAX) {
     absl::Status status =
         absl::ResourceExhaustedError(absl::StrCat("a batch of ", bytes, " bytes is more than a segment may hold"));
@@ -155,14 +157,14 @@ void WriteAheadLog::Write() {
   file.WriteAndSync(batch.offset, std::move(batch.parts), std::move(done));
 }
 
-// A batch is written in whole blocks: it begins with what its first block holds already, and ends with zeros.
+// A batch is written in whole blocks: it begins with what its first block holds already, and ends with its seal.
 WriteAheadLog::Batch WriteAheadLog::Encode() {
   Batch batch;
   batch.offset = end_.address.offset - tail_.size();
   LOCKSTEP_CHECK(batch.offset % kBlockBytes == 0);
   End end = end_;
   std::string gathered;
-  uint64_t gathered_bytes = tail_.size() + kBlockBytes;
+  uint64_t gathered_bytes = tail_.size() + 2 * kBlockBytes;
   for (const Record& record : writing_->records) {
     const uint64_t bytes = EncodedBytes(record);
     if (bytes < kOwnPartBytes) gathered_bytes += bytes;
@@ -187,13 +189,14 @@ WriteAheadLog::Batch WriteAheadLog::Encode() {
   }
   writing_->end = end;
   writing_->tail = segments::TailOf(batch.parts, gathered, end.address.offset % kBlockBytes);
-  gathered.append(RoundUpToBlock(end.address.offset) - end.address.offset, '\0');
-  if (!gathered.empty()) batch.parts.emplace_back(std::move(gathered));
+  const uint64_t synced = synced_.address.segment == end.address.segment ? synced_.address.offset : 0;
+  pool_->sealer().Seal(batch.offset, synced, batch.parts, std::move(gathered));
   return batch;
 }
 
 void WriteAheadLog::Written(const absl::Status& status) {
   if (!status.ok()) {
+    pool_->DoubtCurrent();
     tainted_ = true;
     Fail(status);
     return;
@@ -246,7 +249,8 @@ void WriteAheadLog::WriteMark(bool blocks) {
 
 absl::Status WriteAheadLog::space(uint64_t pending_bytes) const {
   if (!absl::IsResourceExhausted(pool_->allocation())) return absl::OkStatus();
-  const uint64_t needed = end_.address.offset + pending_bytes + options_.segment_bytes / kReservedPart;
+  const uint64_t needed =
+      end_.address.offset + pending_bytes + segments::SealRoom(pending_bytes) + options_.segment_bytes / kReservedPart;
   return tainted_ || needed > segments_.rbegin()->second.bytes ? pool_->allocation() : absl::OkStatus();
 }
 

@@ -95,14 +95,14 @@ class Run {
     }
   }
 
-  // Ends with everything durable, the way an orderly end leaves it.
+  // Ends with everything durable, with or without the mark of an orderly end.
   void Settle() {
     faults_ = {};
     clock_.Advance(1000);
     if (log_->has_collected()) Commit();
     clock_.Advance(1000);
     RC_ASSERT(!log_->committing());
-    log_->Rest();
+    if (*rc::gen::arbitrary<bool>()) log_->Rest();
   }
 
   void Crash() {

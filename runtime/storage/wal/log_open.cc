@@ -132,13 +132,10 @@ absl::Status WriteAheadLog::OpenSegments(const Replayed& replayed) {
     segments_[number] = {*std::move(file), *size};
   }
   File& current = *segments_.rbegin()->second.file;
-  absl::Status status = current.Write(replayed.rewrite.begin, replayed.rewrite_content);
-  if (status.ok() && replayed.wipe.end > replayed.wipe.begin) {
-    status = current.Write(replayed.wipe.begin, std::string(replayed.wipe.end - replayed.wipe.begin, '\0'));
-  }
-  if (status.ok()) status = current.Sync();
-  if (!status.ok()) return status;
   const uint32_t number_of_current = segments_.rbegin()->first;
+  absl::Status status = pool_->sealer().Resume(current, PathOf(number_of_current), {salt_, number_of_current},
+                                               replayed.rewrite_content, replayed.end.offset, replayed.wipe.end);
+  if (!status.ok()) return status;
   auto tail = ReadTail(current, PathOf(number_of_current), {salt_, number_of_current, options_.identity}, end_.address,
                        end_.chain);
   if (!tail.ok()) return tail.status();

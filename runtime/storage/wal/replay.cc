@@ -11,6 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "runtime/little_endian.h"
+#include "runtime/storage/segments/blocks.h"
+#include "runtime/storage/segments/seal.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -131,8 +133,8 @@ class Replayer {
     return SharedBytes(block_, block_.get(), *read);
   }
 
-  // How far records of `segment` can reach: what is behind does not bear its number. Most of a segment is empty, and
-  // need not be kept to find that out.
+  // How far records and seals of `segment` can reach: what is behind does not bear its number. Most of a segment is
+  // empty, and need not be kept to find that out.
   absl::StatusOr<uint64_t> UsedBytes(uint32_t segment) const {
     constexpr uint64_t kPieceBytes = 1 << 20;
     auto file = files_.Open(PathOf(segment), OpenMode::kRead);
@@ -150,7 +152,7 @@ class Replayer {
         if (BearsNumber(&piece[at], segment)) used = std::max(used, from + at + ClaimedBytes(&piece[at]));
       }
     }
-    return std::min(used, *size);
+    return std::min(segments::RoundUpToBlock(used), *size);
   }
 
   absl::Status ReadOpenings() {
@@ -280,16 +282,21 @@ class Replayer {
                                 PathOf(proof.segment), " says that this place was on disk before"));
   }
 
+  // Returns where the torn write behind `end` ends, according to the seals, or an error if it is damage instead.
+  absl::StatusOr<uint64_t> TornEnd(const SharedBytes& content, uint32_t segment, uint64_t end) const {
+    const segments::Remainder remainder = segments::JudgeRemainder(content.view(), {result_.salt, segment}, end);
+    if (remainder.damage.empty()) return remainder.torn_end;
+    return Damaged(segment, end, absl::StrCat("no good record, although ", remainder.damage));
+  }
+
   absl::Status LookBehindTheEnd() {
     const LogAddress end = result_.end;
     const Behind behind = LookBehind(last_content_, last_, end.offset + 8);
     if (behind.proof.has_value()) return Refuse(*behind.proof);
-    if (behind.last_end > 0) {
-      result_.wipe = {last_, end.offset, behind.last_end};
-      result_.torn_bytes += behind.last_end - end.offset;
-    } else {
-      result_.torn_bytes += TornHead(end.offset);
-    }
+    const auto torn_end = TornEnd(last_content_, last_, end.offset);
+    if (!torn_end.ok()) return torn_end.status();
+    result_.wipe = {last_, end.offset, std::max({*torn_end, behind.last_end, end.offset + TornHead(end.offset)})};
+    result_.torn_bytes += result_.wipe.end - end.offset;
     for (const uint32_t segment : numbers_) {
       if (segment <= last_) continue;
       const auto used = UsedBytes(segment);
@@ -298,11 +305,14 @@ class Replayer {
       if (!content.ok()) return content.status();
       const Behind later = LookBehind(*content, segment, 0);
       if (later.proof.has_value()) return Refuse(*later.proof);
-      if (later.last_end == 0 && salt_known_) {
+      const auto sealed_end = TornEnd(*content, segment, 0);
+      if (!sealed_end.ok()) return sealed_end.status();
+      const uint64_t torn_bytes = std::max(later.last_end, *sealed_end);
+      if (torn_bytes == 0 && salt_known_) {
         result_.prepared.push_back(segment);
       } else {
         result_.garbage.push_back(SegmentName(segment));
-        result_.torn_bytes += later.last_end;
+        result_.torn_bytes += torn_bytes;
       }
     }
     const uint64_t unproven = proven_.segment == last_ ? proven_.offset : 0;
