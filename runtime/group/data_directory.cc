@@ -223,6 +223,11 @@ absl::StatusOr<DataDirectory> OpenDataDirectory(Files& files, Entropy& entropy, 
         "restore the log from the same disk, or remove this node's data and let it join again under a new incarnation");
   }
   if (!opened.ok()) return opened.status();
+  if (const LogReport& report = opened->report; report.torn_bytes > 0 && options.on_torn_write != nullptr) {
+    options.on_torn_write(absl::StrCat("discarded a torn write at the end of the log: ", report.torn_bytes,
+                                       " bytes after offset ", report.end.offset, " of ", log_options.directory, "/",
+                                       SegmentName(report.end.segment)));
+  }
   auto snapshots =
       FileSnapshotStore::Open(files, {.cluster = options.identity.cluster, .group = options.identity.group});
   if (!snapshots.ok()) return snapshots.status();

@@ -7,6 +7,7 @@
 #ifndef LOCKSTEP_RUNTIME_GROUP_DATA_DIRECTORY_H_
 #define LOCKSTEP_RUNTIME_GROUP_DATA_DIRECTORY_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -51,6 +52,8 @@ struct DataDirectoryOptions {
   StateMachine* machine = nullptr;
   // If this is set, a takeover or a restore begins an epoch (machine/epoch.h) at this time.
   std::optional<int64_t> epoch_wall_millis{};
+  // If set, this gets a line for the operator as soon as a torn write has been discarded from the log.
+  std::function<void(const std::string& message)> on_torn_write{};
 };
 
 struct DataDirectory {

@@ -37,6 +37,7 @@ class ForwardingObserver : public NodeObserver {
   }
   void OnTrouble(const std::string& whom, const absl::Status& why) override { next_.OnTrouble(whom, why); }
   void OnFounding(const absl::Status& status) override { next_.OnFounding(status); }
+  void OnTornWrite(const std::string& message) override { next_.OnTornWrite(message); }
   void OnRemoved(const absl::Status& why) override { next_.OnRemoved(why); }
   void OnDiverged(NodeId node, const absl::Status& why) override { next_.OnDiverged(node, why); }
 

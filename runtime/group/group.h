@@ -64,6 +64,8 @@ struct GroupHost {
   StateMachine* machine = nullptr;
   // If several groups run in one process, this points to their common timers and budgets.
   SharedResources* shared = nullptr;
+  // If set, this gets a line for the operator as soon as Open has discarded a torn write from the log.
+  std::function<void(const std::string& message)> on_torn_write{};
 };
 
 // GroupHooks lets a test harness insert checks. Each hook is optional. A wrapper that a hook returns forwards to the

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -21,6 +22,8 @@ class NodeObserver : public DriverObserver, public PeersObserver {
   // passed here is about another initial member: it says why this node refuses to let that member take part in the
   // cluster.
   virtual void OnFounding(const absl::Status& /*status*/) {}
+  // Reports that a Node's start has discarded a write that a crash had torn, with a line for the operator.
+  virtual void OnTornWrite(const std::string& /*message*/) {}
   // Reports that this node has been removed from the cluster. It keeps running, without voting, until it is stopped.
   virtual void OnRemoved(const absl::Status& /*why*/) {}
   // A state comparison has found that `node`, which may be this one, differs from a majority of the voters. `node` is

@@ -52,6 +52,8 @@ struct GroupSetHooks {
   std::function<void(GroupId group, NodeId replica)> replica_removing;
   // Reports that a replica's removal is durably recorded in the log and that its files are deleted.
   std::function<void(GroupId group, NodeId replica)> replica_removed;
+  // Reports that the start has discarded a torn write from the shared log, with a line for the operator.
+  std::function<void(const std::string& message)> torn_write;
 
   // ---- For test harnesses.
 

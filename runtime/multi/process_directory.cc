@@ -96,6 +96,10 @@ absl::Status CheckProcessIsNew(const GroupSetEnvironment& environment) {
 absl::StatusOr<std::unique_ptr<SharedLog>> OpenOrCreateLog(const GroupSetEnvironment& environment,
                                                            const SharedLogOptions& options, bool may_create) {
   auto log = SharedLog::Open(environment.files, environment.scheduler, options);
+  if (const uint64_t torn = log.ok() ? (*log)->stats().torn_bytes : 0; torn > 0 && environment.hooks.torn_write) {
+    environment.hooks.torn_write(
+        absl::StrCat("discarded a torn write at the end of the log: ", torn, " bytes in ", options.directory));
+  }
   if (!absl::IsNotFound(log.status())) return log;
   if (!may_create) return MissingLogError();
   absl::Status status = CheckProcessIsNew(environment);

@@ -117,6 +117,11 @@ void EventLogger::OnFounding(const absl::Status& status) {
   ForwardingObserver::OnFounding(status);
 }
 
+void EventLogger::OnTornWrite(const std::string& message) {
+  Log(LogSeverity::kWarning, message);
+  ForwardingObserver::OnTornWrite(message);
+}
+
 void EventLogger::OnRemoved(const absl::Status& why) {
   Log(LogSeverity::kWarning, std::string(why.message()));
   ForwardingObserver::OnRemoved(why);

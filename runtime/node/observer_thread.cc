@@ -137,6 +137,10 @@ void ObserverThread::OnFounding(const absl::Status& status) {
   Deliver([this, status] { ForwardingObserver::OnFounding(status); });
 }
 
+void ObserverThread::OnTornWrite(const std::string& message) {
+  Deliver([this, message] { ForwardingObserver::OnTornWrite(message); });
+}
+
 void ObserverThread::OnRemoved(const absl::Status& why) {
   Deliver([this, why] { ForwardingObserver::OnRemoved(why); });
 }

@@ -38,7 +38,8 @@ absl::Status SaveKeys(MemberEnvironment& env, const Settings& settings, const Me
   if (!lock.ok()) return lock.status();
   const DataDirectoryOptions options{.identity = {record.cluster_id, 0, record.self},
                                      .segment_bytes = settings.segment_bytes,
-                                     .may_be_refused = settings.forces_new_cluster && !record.was_forced};
+                                     .may_be_refused = settings.forces_new_cluster && !record.was_forced,
+                                     .on_torn_write = [&log](const std::string& message) { log.Warn(message); }};
   return SaveSnapshot(**files, env.entropy(), options, machine);
 }
 

@@ -24,8 +24,8 @@ std::string Hexadecimal(uint64_t number) { return absl::StrFormat("%x", number);
 // NodeDirectory locks and opens the Raft node's directory, for use while the node is not running.
 class NodeDirectory {
  public:
-  NodeDirectory(MemberEnvironment& env, const Settings& settings)
-      : env_(env), path_(settings.data_dir + "/member"), segment_bytes_(settings.segment_bytes) {}
+  NodeDirectory(MemberEnvironment& env, const Settings& settings, const LogLines& log)
+      : env_(env), log_(log), path_(settings.data_dir + "/member"), segment_bytes_(settings.segment_bytes) {}
 
   absl::Status Open() {
     auto files = env_.OpenDirectory(path_);
@@ -68,6 +68,7 @@ class NodeDirectory {
     options.segment_bytes = segment_bytes_;
     options.identity = {record.cluster_id, 0, record.self};
     options.may_be_refused = true;
+    options.on_torn_write = [this](const std::string& message) { log_.Warn(message); };
     OfflineFiles offline(*files_, "");
     auto data = OpenDataDirectory(offline, env_.entropy(), options);
     if (!data.ok()) return data.status();
@@ -75,6 +76,7 @@ class NodeDirectory {
   }
 
   MemberEnvironment& env_;
+  const LogLines& log_;
   const std::string path_;
   const uint64_t segment_bytes_;
   std::unique_ptr<DirectoryLock> lock_;
@@ -145,7 +147,7 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
         "command line. If a majority is lost again, start once without it, and then with it");
     return absl::OkStatus();
   }
-  NodeDirectory directory(env, settings);
+  NodeDirectory directory(env, settings, log);
   if (absl::Status status = directory.Open(); !status.ok()) return status;
   if (record.next_cluster_id != 0) {
     const auto found = directory.cluster();

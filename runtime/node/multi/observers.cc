@@ -82,6 +82,7 @@ GroupSetHooks ProcessObservers::hooks() {
   hooks.replica_removed = [this](GroupId group, NodeId replica) {
     Log(LogSeverity::kInfo, absl::StrCat("group ", group, ": node ", ToString(replica), ": the replica is deleted"));
   };
+  hooks.torn_write = [this](const std::string& message) { Log(LogSeverity::kWarning, message); };
   return hooks;
 }
 

@@ -91,6 +91,8 @@ void NodeMonitor::OnDisconnected(NodeId peer, Channel channel, const absl::Statu
   if (channel == Channel::kMessages) peers_.OnDisconnected(peer, why, was_up);
 }
 
+void NodeMonitor::OnTornWrite(const std::string& message) { log_.Warn(message); }
+
 void NodeMonitor::OnTrouble(const std::string& whom, const absl::Status& why) {
   if (!absl::IsPermissionDenied(why)) {
     return log_.Debug("peer connection error", {{"member", whom}, {"why", std::string(why.message())}});

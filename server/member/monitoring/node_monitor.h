@@ -39,6 +39,7 @@ class NodeMonitor final : public NodeObserver {
   void OnStopped(const absl::Status& status) override;
   void OnConnected(NodeId peer, Channel channel) override;
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;
+  void OnTornWrite(const std::string& message) override;
   void OnTrouble(const std::string& whom, const absl::Status& why) override;
 
   PeerMonitor& peers() { return peers_; }
