@@ -1,6 +1,7 @@
 #include "sim/full/atlas.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "absl/strings/str_cat.h"
 #include "sim/full/disk_damage.h"
@@ -63,9 +64,34 @@ Atlas::Block Atlas::DrawBlock(StackNode& node) {
 
 void Atlas::Damage(StackNode& node) {
   if (!Spares(node)) return;
+  if (world_.choices.Below(3) == 2) return DamageLastBatch(node);
   const Block block = DrawBlock(node);
   if (block.path.empty()) return;
-  // One bit, or the whole block.
+  Garble(node, block);
+  Lose(node, Fault::kDamagedBlock, false);
+}
+
+void Atlas::DamageLastBatch(StackNode& node) {
+  if (!node.runs() || !node.disk_intact() || node.faults().has_had_io_error()) return;
+  const Extent batch = LastBatch(node.disk(), node.identity());
+  if (batch.size == 0) return;
+  const uint64_t sector = (batch.offset + world_.choices.Below(batch.size)) / runtime::kSectorBytes;
+  const uint64_t begin = std::max(batch.offset, sector * runtime::kSectorBytes);
+  const uint64_t end = std::min(batch.offset + batch.size, (sector + 1) * runtime::kSectorBytes);
+  // Without its only set bit, the sector would be one that was never written.
+  int bits = 0;
+  for (const char byte : node.disk().Content(batch.path).substr(begin, end - begin)) {
+    bits += std::popcount(static_cast<uint8_t>(byte));
+  }
+  if (bits < 2) return;
+  Garble(node, {batch.path, begin, end - begin});
+  Lose(node, Fault::kDamagedBlock, false);
+  if (!node.runs()) return;
+  node.Crash();
+  RestartLater(node);
+}
+
+void Atlas::Garble(StackNode& node, const Block& block) {
   const bool one_bit = world_.choices.Below(2) == 0;
   const uint64_t first = one_bit ? world_.choices.Below(block.size) : 0;
   const uint64_t count = one_bit ? 1 : block.size;
@@ -73,7 +99,6 @@ void Atlas::Damage(StackNode& node) {
     const char flip = one_bit ? static_cast<char>(1 << world_.choices.Below(8)) : static_cast<char>(0x5a + i);
     node.disk().Damage(block.path, block.offset + i, flip);
   }
-  Lose(node, Fault::kDamagedBlock, false);
 }
 
 void Atlas::Misdirect(StackNode& node) {

@@ -40,6 +40,9 @@ class Atlas {
   // A block of a file whose damage is noticed, drawn; an empty path if none was found.
   Block DrawBlock(StackNode& node);
   void Damage(StackNode& node);
+  void DamageLastBatch(StackNode& node);
+  // Flips one bit of `block`, or overwrites it.
+  void Garble(StackNode& node, const Block& block);
   void Misdirect(StackNode& node);
   void LoseFiles(StackNode& node);
   void EmptyDisk(StackNode& node);

@@ -168,7 +168,7 @@ TEST_F(LogAuditTest, TheLossOfASegmentThatIsNeededShows) {
   }
 }
 
-TEST_F(LogAuditTest, DamageShowsExceptInTheLastBatch) {
+TEST_F(LogAuditTest, DamageBeforeTheLastBatchShowsWhateverIsWrittenLater) {
   Vote(1);
   Append(600);
   Commit();

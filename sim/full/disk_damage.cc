@@ -45,6 +45,17 @@ bool ShowsMisdirection(const runtime::MemoryDisk& disk, const std::string& from,
   return !from.ends_with(".sst") || !to.ends_with(".sst") || disk.Content(to).ends_with(kEndOfFormat6);
 }
 
+Extent LastBatch(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {
+  const auto durable = ReplayCopy(disk.Durable(), identity);
+  const auto written = ReplayCopy(disk, identity);
+  // Only a mark may be unsynced.
+  if (!durable.ok() || !written.ok() || written->end.number() > durable->end.number() + runtime::kRecordHeaderBytes) {
+    return {};
+  }
+  const runtime::SegmentRange& batch = durable->rewrite;
+  return {"log/" + runtime::SegmentName(batch.segment), batch.begin, batch.end - batch.begin};
+}
+
 std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {
   const auto replayed = ReplayCopy(disk, identity);
   if (!replayed.ok()) return {};

@@ -1,8 +1,7 @@
 // What damage of a node's files its reader is bound to notice.
 //
-// A log tells damage from the torn end of a write by what was written later: of its last batch, as long as nothing
-// behind it says that it was synced, nobody can tell. Losing that silently is what no protocol survives, so a run never
-// does it (sim/README.md); everything else of a node's files may be damaged, and must be noticed.
+// A log tells damage from the torn end of a write by what was written later, and in its last batch by the seal. The
+// next write replaces that seal and may be torn, so the last batch is damaged only as the node crashes (sim/README.md).
 #ifndef LOCKSTEP_SIM_FULL_DISK_DAMAGE_H_
 #define LOCKSTEP_SIM_FULL_DISK_DAMAGE_H_
 
@@ -22,6 +21,16 @@ bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& id
 // Returns true if the reader of the file `to` always notices a sector that belongs to the file `from`. Before format 6,
 // RocksDB accepts a block of another table that has the same size (docs/limits.md).
 bool ShowsMisdirection(const runtime::MemoryDisk& disk, const std::string& from, const std::string& to);
+
+// A range of a file.
+struct Extent {
+  std::string path;
+  uint64_t offset = 0;
+  uint64_t size = 0;
+};
+
+// Returns the last batch of a running node's log. Its size is 0 if another batch is being written.
+Extent LastBatch(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity);
 
 // The segments that a log cannot do without and whose loss it must notice: they hold entries that are not compacted,
 // and later ones follow them. As a process would read it.

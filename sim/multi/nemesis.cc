@@ -2,10 +2,15 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/little_endian.h"
 #include "runtime/storage/shared_log/format.h"
 #include "sim/multi/procedure.h"
 #include "sim/process/damage.h"
@@ -18,12 +23,17 @@ namespace shared_log = runtime::shared_log;
 
 // In a rotten copy of a pack, one bit is flipped at intervals of this many bytes.
 constexpr size_t kCopyRotStride = 400;
+// The seal of a frame of this size has one sector, so it is whole if it exists.
+constexpr size_t kSealedFrameBytesMax = 56 << 10;
 
 // Returns true if the log's files at `path` can be taken from `source` without the log passing for an intact one.
-bool IsLogDamageVisible(const Host& host, const runtime::MemoryDisk& source, const std::string& path) {
+bool IsLogDamageVisible(const Context& context, const Host& host, const runtime::MemoryDisk& source,
+                        const std::string& path) {
   const std::vector<std::string> files = FilesAt(source, path);
-  // After a failed write, no segment records that the next one exists.
-  if (files.empty()) return !host.has_had_io_error() || host.disk().IsDirectory(path);
+  // After a failed write, only the file `newest` records that a segment exists. A start on a full disk cannot renew it.
+  if (files.empty()) {
+    return !host.has_had_io_error() || !context.has_fault(Fault::kDiskFull) || host.disk().IsDirectory(path);
+  }
   // An unused segment names no owner.
   return std::ranges::any_of(files, [&](const std::string& file) {
     const auto header = shared_log::DecodeFileHeader(source.Content(file));
@@ -33,11 +43,55 @@ bool IsLogDamageVisible(const Host& host, const runtime::MemoryDisk& source, con
   });
 }
 
+// Returns true if `segment` has the seal of a batch that ends at `end`.
+bool HasSeal(std::string_view segment, runtime::LogAddress end) {
+  for (size_t at = 0; at + runtime::kSectorBytes <= segment.size(); at += runtime::kSectorBytes) {
+    if (segment.substr(at + 4, 4) == "SEAL" && runtime::LoadLittle<uint32_t>(&segment[at + 8]) == end.segment &&
+        runtime::LoadLittle<uint32_t>(&segment[at + 24]) == end.offset) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// Flips a bit in the shared log's last frame that has records, unless a torn write has replaced its seal.
+std::optional<Damage> DamageLastFrame(Context& context, runtime::MemoryDisk& disk) {
+  for (const std::string& path : FilesAt(disk, kSharedLogPath) | std::views::reverse) {
+    const runtime::SharedBytes segment(disk.Content(path));
+    const auto header = shared_log::DecodeFileHeader(segment.view());
+    if (!header.ok() || !path.ends_with(shared_log::FilePath("", shared_log::kSegmentPrefix, header->segment)))
+      continue;
+    runtime::LogAddress end{header->segment, shared_log::kFileHeaderBytes};
+    uint64_t begin = 0;
+    uint64_t bytes = 0;
+    while (const auto frame = shared_log::DecodeFrameHeader(segment.view(), header->salt, end)) {
+      if (!shared_log::DecodeFrameRecords(segment, end.offset, *frame).ok()) break;
+      if (frame->records > 0) std::tie(begin, bytes) = std::pair(end.offset, frame->bytes);
+      end.offset += frame->bytes;
+    }
+    if (bytes == 0 || bytes > kSealedFrameBytesMax) break;
+    if (begin + bytes == end.offset && !HasSeal(segment.view(), end)) break;
+    const uint64_t offset = begin + context.world.choices.Below(bytes);
+    std::string content(segment.view());
+    content[offset] = static_cast<char>(content[offset] ^ 1 << context.world.choices.Below(8));
+    // Without its only set bit, the sector is one that was never written.
+    const uint64_t sector = offset - offset % runtime::kSectorBytes;
+    if (content.find_first_not_of('\0', sector) >= sector + runtime::kSectorBytes) break;
+    context.Log(0, absl::StrCat("a bit of ", path, " flips at offset ", offset));
+    runtime::MemoryDisk source;
+    Copy(disk, source, path);
+    source.SetContent(path, std::move(content));
+    return Damage(Fault::kDamagedBlock, path, disk, source);
+  }
+  return std::nullopt;
+}
+
 // Applies `fault` to the disk of `host`. A fault that copies files takes them from `source`. Returns nothing, and
 // changes nothing, if the process could not tell the result from an older or another disk. Recovery tries those.
 std::optional<Damage> DrawDamage(Context& context, Fault fault, Host& host, const runtime::MemoryDisk* source) {
   runtime::MemoryDisk& disk = host.disk();
   if (fault == Fault::kTruncatedFile) return Damage::Truncate(context, DrawFile(context, disk.Paths()), disk);
+  if (fault == Fault::kDamagedBlock) return DamageLastFrame(context, disk);
   const runtime::MemoryDisk nothing;
   if (source == nullptr) source = &nothing;
   const bool adds = !source->Paths().empty() && context.world.choices.Below(2) != 0;
@@ -48,7 +102,7 @@ std::optional<Damage> DrawDamage(Context& context, Fault fault, Host& host, cons
       adds && !packs.empty() && context.world.choices.Below(2) != 0
           ? DrawFile(context, packs)
           : DrawPath(context, (adds ? *source : disk).Paths(), context.tuning.has_data_disk ? 0 : 1);
-  if (Overlap(path, kSharedLogPath) && !IsLogDamageVisible(host, *source, path)) return std::nullopt;
+  if (Overlap(path, kSharedLogPath) && !IsLogDamageVisible(context, host, *source, path)) return std::nullopt;
   Damage damage = Damage::CopyFrom(context, fault, path, disk, *source);
   // A copy may rot, which must not cost the replica a chunk of its own.
   for (const std::string& file : damage.misplaced()) {
@@ -93,7 +147,8 @@ void Nemesis::InjectFileFaults() {
     Host& host = hosts_[any.number() - 1];
     return host.groups() != nullptr && !host.is_damaged() && !context_.IsStricken(any.number());
   };
-  for (const Fault fault : {Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy, Fault::kOlderCopy}) {
+  for (const Fault fault :
+       {Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy, Fault::kOlderCopy, Fault::kDamagedBlock}) {
     if (auto* host = static_cast<Host*>(ProcessNemesis::Victim(fault, is_intact))) {
       host->Mishandle([=, this] { return DrawDamage(context_, fault, *host, DrawSource(fault, *host)); });
     }
