@@ -138,7 +138,8 @@ absl::StatusOr<std::unique_ptr<Group>> Group::Open(const GroupHost& host, const 
        .founding = options.founding,
        .former = std::move(former),
        .machine = host.machine,
-       .epoch_wall_millis = options.former.has_value() ? std::optional(host.clock.ReadWallMillis()) : std::nullopt});
+       .epoch_wall_millis = options.former.has_value() ? std::optional(host.clock.ReadWallMillis()) : std::nullopt,
+       .on_torn_write = host.on_torn_write});
   if (!data.ok()) return NamingDirectory(options, data.status());
   group->data_ = *std::move(data);
   group->log_ = group->data_.log.get();

@@ -1,6 +1,7 @@
 #include "runtime/node/node.h"
 
 #include <filesystem>
+#include <functional>
 #include <system_error>
 #include <utility>
 
@@ -168,7 +169,9 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
     logger_ = std::make_unique<EventLogger>(options_.id, options_.log, observer_);
     observer_ = logger_.get();
   }
-  auto group = Group::Open({loop_, loop_.urgent(), entropy_, *files_, &machine}, named);
+  GroupHost host{loop_, loop_.urgent(), entropy_, *files_, &machine};
+  if (observer_ != nullptr) host.on_torn_write = std::bind_front(&NodeObserver::OnTornWrite, observer_);
+  auto group = Group::Open(host, named);
   if (!group.ok()) return group.status();
   group_ = *std::move(group);
   return absl::OkStatus();
