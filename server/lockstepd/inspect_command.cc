@@ -40,8 +40,6 @@ bool HasDatabase(const std::string& directory) {
   return false;
 }
 
-std::string HexId(NodeId member) { return absl::StrCat(absl::Hex(MemberOf(member))); }
-
 void Describe(const Inspection& found) {
   Say(found.directory);
   if (found.record.has_value()) {

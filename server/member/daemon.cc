@@ -160,7 +160,10 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
                                    settings_.keeps_on_disk ? Aside(reader_) : nullptr)),
       memory_monitor_(env.scheduler(), settings_, log, seldom_, machine_, services_),
       founding_(env, settings_, log, book_, kRequestMicros, [this] { return node_->status(); }),
-      node_watch_(env, settings_, log, seldom_, book_, services_, founding_, stopped_),
+      node_watch_(env, settings_, log, seldom_, book_, services_, founding_, stopped_,
+                  [this] {
+                    if (parts_ != nullptr) parts_->members.OnRemoved();
+                  }),
       gateway_(env.scheduler(), methods_, Aside(worker_)),
       page_service_{.clock = env.clock(),
                     .scheduler = env.scheduler(),
@@ -287,7 +290,8 @@ absl::Status Daemon::OpenNode() {
   });
   space_guard_ = std::make_unique<SpaceGuard>(env_, log_, *node_, machine_, [this] {
     // The services may act on a change of the table before they report it, so the addresses come from the table itself.
-    return parts_ != nullptr ? parts_->members.StoreAddresses() : absl::UnavailableError("this member is not running");
+    return parts_ != nullptr ? parts_->members.addresses().Store()
+                             : absl::UnavailableError("this member is not running");
   });
   services_.Attach(*space_guard_, *this, env_.entropy().Draw());
   session_ending_ = std::make_unique<SessionEnding>(

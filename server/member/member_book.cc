@@ -102,7 +102,7 @@ std::string MemberBook::NameOf(NodeId member) const {
   const auto listed = table().find(MemberOf(member));
   const auto known = record_.addresses.find(member);
   const std::string name = listed == table().end() || listed->second.name().empty()
-                               ? absl::StrCat("member ", absl::Hex(MemberOf(member)))
+                               ? absl::StrCat("member ", HexId(member))
                                : listed->second.name();
   return known == record_.addresses.end() ? name : absl::StrCat(name, " (", known->second, ")");
 }

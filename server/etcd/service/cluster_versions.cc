@@ -235,7 +235,7 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
   if (const std::optional<NodeId> member = FindMemberBelow(std::max(target, kvsm::kClusterVersionChecks));
       member.has_value()) {
     return done({RpcCode::kFailedPrecondition,
-                 absl::StrCat("lockstep: member ", absl::Hex(MemberOf(*member)),
+                 absl::StrCat("lockstep: member ", HexId(*member),
                               " is not connected or runs an older release: start it with this release, or remove it")},
                 "");
   }

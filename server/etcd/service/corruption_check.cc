@@ -209,7 +209,7 @@ void CorruptionCheck::RaiseAlarm(uint64_t member, const Groups& groups) {
   std::string description = absl::StrCat("at log index ", own_.index());
   for (const auto& [value, members] : groups) {
     for (const NodeId node : members) {
-      absl::StrAppend(&description, ", member ", absl::Hex(MemberOf(node)), " has hash ", absl::Hex(value));
+      absl::StrAppend(&description, ", member ", HexId(node), " has hash ", absl::Hex(value));
     }
   }
   context_.observer.OnStatesDiffer(description);

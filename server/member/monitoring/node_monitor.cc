@@ -13,10 +13,8 @@ namespace lockstep::runtime {
 namespace {
 
 // Returns the id as `etcdctl member list` prints it.
-std::string ListedId(NodeId member) { return absl::StrCat(absl::Hex(MemberOf(member))); }
-
 std::string ListedIds(const NodeSet& members) {
-  const auto append = [](std::string* text, NodeId member) { *text += ListedId(member); };
+  const auto append = [](std::string* text, NodeId member) { *text += HexId(member); };
   return absl::StrCat("(", absl::StrJoin(members, " ", append), ")");
 }
 
@@ -24,7 +22,7 @@ std::string ListedIds(const NodeSet& members) {
 
 NodeMonitor::NodeMonitor(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                          const MemberBook& book, Services& services, BootstrapMonitor& founding,
-                         std::function<void(const absl::Status&)> stopped)
+                         std::function<void(const absl::Status&)> stopped, std::function<void()> removed)
     : env_(env),
       log_(log),
       seldom_(seldom),
@@ -32,6 +30,7 @@ NodeMonitor::NodeMonitor(MemberEnvironment& env, const Settings& settings, const
       services_(services),
       founding_(founding),
       stopped_(std::move(stopped)),
+      removed_(std::move(removed)),
       peers_(log, seldom, [&book](NodeId member) { return book.NameOf(member); }),
       latency_(settings, log, [&book](NodeId member) { return book.NameOf(member); }),
       snapshots_(log, seldom, [&book](NodeId member) { return book.NameOf(member); }) {}
@@ -40,14 +39,14 @@ void NodeMonitor::OnStep(const Input& input, const State& state, const EffectSin
   latency_.OnStep(input, state, effects);
   snapshots_.OnStep(input, effects);
   if (const auto* const transfer = std::get_if<input::TransferLeadership>(&input.event)) {
-    log_.Info("transferring leadership", {{"to", ListedId(transfer->target)}});
+    log_.Info("transferring leadership", {{"to", HexId(transfer->target)}});
   }
 }
 
 void NodeMonitor::OnRoleChanged(const effect::RoleChanged& changed) {
   if (changed.leader != kNoNode && std::exchange(leader_term_, changed.term) != changed.term) {
     if (changed.leader != leader_) ++leader_changes_;
-    log_.Info("leader", {{"leader", ListedId(changed.leader)}, {"term", absl::StrCat(changed.term)}});
+    log_.Info("leader", {{"leader", HexId(changed.leader)}, {"term", absl::StrCat(changed.term)}});
   }
   if (changed.leader != kNoNode) leader_ = changed.leader;
   services_.OnRoleChanged();

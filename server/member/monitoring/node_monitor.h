@@ -23,11 +23,11 @@ namespace lockstep::runtime {
 
 class NodeMonitor final : public NodeObserver {
  public:
-  // `stopped` is called from a later task with the reason why the node has stopped permanently. All references must
-  // outlive this object.
+  // `stopped` is called from a later task with the reason why the node has stopped permanently, and `removed`
+  // when the node has learned of its removal. All references must outlive this object.
   NodeMonitor(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
               const MemberBook& book, Services& services, BootstrapMonitor& founding,
-              std::function<void(const absl::Status&)> stopped);
+              std::function<void(const absl::Status&)> stopped, std::function<void()> removed);
 
   // The Raft node invokes the following callbacks, which must not call back into it.
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
@@ -37,6 +37,7 @@ class NodeMonitor final : public NodeObserver {
   void OnSlowingFor(NodeId member) override;
   void OnFounding(const absl::Status& status) override;
   void OnStopped(const absl::Status& status) override;
+  void OnRemoved(const absl::Status& /*why*/) override { removed_(); }
   void OnConnected(NodeId peer, Channel channel) override;
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;
   void OnTornWrite(const std::string& message) override;
@@ -60,6 +61,7 @@ class NodeMonitor final : public NodeObserver {
   Services& services_;
   BootstrapMonitor& founding_;
   const std::function<void(const absl::Status&)> stopped_;
+  const std::function<void()> removed_;
   Lifetime lifetime_;
   PeerMonitor peers_;
   LatencyMonitor latency_;

@@ -8,7 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "server/etcd/service/member_id.h"
-#include "server/member/member_monitor.h"
+#include "server/member/member_addresses.h"
 #include "server/member/members_page.h"
 
 namespace lockstep::runtime {
