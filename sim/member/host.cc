@@ -337,7 +337,7 @@ void Host::OnFailure(const absl::Status& why) {
 }
 
 void Host::RunNextTask() {
-  if (mistakes_.EndsOlderLog(*this) || mistakes_.EndsOlderRoster(*this)) return process_->Kill();
+  if (mistakes_.EndsOlderLog(*this)) return process_->Kill();
   const bool was_serving = is_ready_;
   process()->TakeHasReadTable();
   try {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "runtime/group/bootstrap/roster.h"
 #include "sim/member/command_line.h"
 #include "sim/member/host.h"
 #include "sim/process/directories.h"
@@ -102,14 +101,6 @@ bool FileMistakes::EndsOlderLog(const Host& member) {
   if (!older_log_.has_value() || !older_log_->IsOver(member)) return false;
   failed_starts_ = kStartsWithDamage;
   return true;
-}
-
-bool FileMistakes::EndsOlderRoster(const Host& member) {
-  if (!has_older_roster_ || member.is_ready() || member.state() == nullptr || !member.disk().Exists(kRosterPath))
-    return false;
-  const auto roster = runtime::roster::Decode(member.disk().Content(kRosterPath));
-  has_refused_roster_ = has_refused_roster_ || (roster.ok() && roster->rollback.is_waiting);
-  return has_refused_roster_;
 }
 
 void FileMistakes::AfterExit(std::shared_ptr<runtime::MemoryDisk>& disk) {

@@ -52,8 +52,6 @@ class FileMistakes {
   bool Explain(const absl::Status& why);
   // Returns true if the operator kills `member`'s process now, to put its newest directory back.
   bool EndsOlderLog(const Host& member);
-  // Returns true if the operator kills it because it says that it waits as an older copy, which only its roster is.
-  bool EndsOlderRoster(const Host& member);
   // Repairs the files that the member has refused. `disk` may be replaced.
   void AfterExit(std::shared_ptr<runtime::MemoryDisk>& disk);
 
