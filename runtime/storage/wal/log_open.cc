@@ -55,12 +55,12 @@ absl::Status CheckNotTruncated(const std::string& path, uint64_t size, const Rep
                                           "or replace this node as if it had lost its disk"));
 }
 
-// Refuses a log whose files end before the segment `newest`.
+// Refuses a log whose records end before the segment `newest`.
 absl::Status CheckHasSegment(const std::string& directory, const Replayed& replayed, uint32_t newest) {
-  if (newest <= (replayed.prepared.empty() ? replayed.end.segment : replayed.prepared.back())) return absl::OkStatus();
+  if (newest <= replayed.end.segment) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(directory, "/", SegmentName(newest),
-                                          " is missing, and may have held acknowledged entries. Put the file back, or "
-                                          "replace this node as if it had lost its disk"));
+                                          " is missing or has lost its records, which may have been acknowledged. Put "
+                                          "the file back, or replace this node as if it had lost its disk"));
 }
 
 }  // namespace

@@ -363,6 +363,17 @@ TEST_F(LogTest, TheLossOfTheNewestSegmentIsNoticedWithoutAPreallocatedOne) {
   EXPECT_NE(refusal.message().find(SegmentName(2) + " is missing"), std::string::npos) << refusal;
 }
 
+TEST_F(LogTest, ANewestSegmentThatLooksUnusedIsRefused) {
+  for (const Index index : {1, 2}) {
+    Append(index, 1, {std::string(3000, 'a')});
+    ASSERT_TRUE(Commit().ok());
+  }
+  ASSERT_EQ(log->segment_count(), 2u);
+  Close();
+  disk.SetContent("log/" + SegmentName(2), std::string(4096, '\0'));
+  EXPECT_EQ(TryOpen().code(), absl::StatusCode::kDataLoss);
+}
+
 TEST_F(LogTest, AnotherLogsSegmentIsRefusedEvenIfItIsTheOnlyOne) {
   const std::string path = "log/log-0000000000000001";
   const std::string foreign = disk.Content(path);
