@@ -161,6 +161,18 @@ TEST_F(ProcessDirectoryTest, CompletesAnInterruptedBinding) {
   }
 }
 
+TEST_F(ProcessDirectoryTest, ReportsATornWriteOnce) {
+  std::vector<std::string> messages;
+  hooks_.torn_write = [&messages](const std::string& message) { messages.push_back(message); };
+  Start(1);
+  processes_.clear();
+  // The log ends early in its first block, and this is a later sector of an unfinished write.
+  disks_[1].log.Damage("shared-log/segment-00000001", 3000, 1);
+  for (int start = 0; start < 2; ++start) Start(1);
+  EXPECT_THAT(messages, testing::ElementsAre(testing::HasSubstr("discarded a torn write")));
+  processes_.clear();
+}
+
 TEST_F(ProcessDirectoryTest, KeepsASegmentOfAnotherLog) {
   const std::string first = "shared-log/segment-00000001";
   UseDirectory();

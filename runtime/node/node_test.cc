@@ -3,8 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <filesystem>
+#include <fstream>
 #include <future>
 #include <thread>
 #include <vector>
@@ -370,6 +372,19 @@ TEST_F(NodeTest, OnlyAProgramsObserverMakesTheLeaseBinding) {
       EXPECT_EQ(node.group().options().driver.reports_leading, observer != nullptr);
     });
   }
+}
+
+TEST_F(NodeTest, ATornWriteIsLogged) {
+  NodeOptions options = OptionsOf(1);
+  ASSERT_EQ(Start(1, options), absl::OkStatus());
+  nodes_[1].reset();
+  // The log ends early in its first block, and this is a later sector of an unfinished write.
+  std::fstream(options.directory + "/log/" + SegmentName(1), std::ios::in | std::ios::out).seekp(3000).put('x');
+  std::atomic<int> lines = 0;
+  options.log = [&lines](LogSeverity, const std::string& line) { lines += line.contains("a torn write") ? 1 : 0; };
+  ASSERT_EQ(Start(1, options), absl::OkStatus());
+  nodes_[1].reset();
+  EXPECT_EQ(lines, 1);
 }
 
 TEST_F(NodeTest, WhoIsAddedIsReachedAfterRestartsAndHearsOfItsRemoval) {

@@ -5,6 +5,7 @@ import fcntl
 import os
 import re
 import shutil
+import struct
 import unittest
 
 from members import BEYOND_THE_LOG, EXHAUSTIVE, HOST, MemberTest, digests, files_below, sample, wait_for
@@ -115,6 +116,41 @@ class FailedStartTest(StartTest):
         self.assert_start_is_harmless(member, expected)
         (self.scratch / 'saved').replace(segment)
         self.assert_serves(member, expected)
+
+    def crash_after_a_write(self):
+        """Returns a killed member, its segment, and an offset within the value that ends its log."""
+        member = self.filled('memory', 10)
+        self.assertIn('header', member.put('last', 'z' * 2000))
+        member.kill()
+        segment = min(member.directory.glob('member/log/log-*'))
+        with segment.open('r+b') as file:
+            content = file.read(1 << 20)
+            value = content.index(b'z' * 2000)
+            # A power loss may take the mark that follows an idle log's last batch, because it is never synced.
+            for offset in range(value + 2000 & ~7, value + 2200, 8):
+                if struct.unpack_from('<IB', content, offset + 8) == (1, 7):
+                    os.pwrite(file.fileno(), bytes(32), offset)
+        return member, segment, value + 1000
+
+    def test_a_flipped_bit_in_the_last_write_is_refused(self):
+        member, segment, offset = self.crash_after_a_write()
+        with segment.open('r+b') as file:
+            os.pwrite(file.fileno(), b'x', offset)
+            self.assertFalse(member.try_start())
+            self.assertIn(segment.name, member.log())
+            os.pwrite(file.fileno(), b'z', offset)
+        self.assertIn('last', member.start().contents())
+
+    def test_a_torn_write_is_discarded_and_logged(self):
+        for flags in [], ['--force-new-cluster']:
+            member, segment, offset = self.crash_after_a_write()
+            with segment.open('r+b') as file:
+                os.pwrite(file.fileno(), bytes(512), offset & ~511)
+            member.flags = flags
+            self.assertEqual(len(member.start().contents()), 10)
+            self.assertIn('discarded a torn write', member.log())
+            member.kill()
+            shutil.rmtree(member.directory)
 
     def test_missing_directories_and_wrong_flags(self):
         member = self.filled('disk')

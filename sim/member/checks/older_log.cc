@@ -33,7 +33,7 @@ bool KnowsOfLoss(const Host& peer, const State& forgetful) {
 }  // namespace
 
 bool MayShortenLog(const Damage& damage, const runtime::MemoryDisk& disk) {
-  // Damage to the last batch of a log looks like a torn write.
+  // A flipped bit looks like a torn write if the crash has torn the next write after it had replaced the seal.
   if (damage.fault() == Fault::kOlderCopy || damage.fault() == Fault::kDamagedBlock)
     return Overlap(damage.path(), kLogPath);
   return damage.fault() == Fault::kForeignCopy && IsUnusedSegment(disk, damage.path());
