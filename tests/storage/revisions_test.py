@@ -99,11 +99,13 @@ class RevisionsTest(MemberTest):
         self.copy_aside(member)
         seen = write(member.start())
         self.put_back(member)
-        obstacle = member.directory / 'member/snapshots/taking.part'
-        member.flags = [FORCE]
-        # This fails the first snapshot, which follows the conversion to the new cluster.
-        self.assertFalse(member.try_start(['strace', '-f', '-o', '/dev/null', '-P', obstacle, '-e', 'trace=openat',
-                                           '-e', 'inject=openat:error=ENOSPC']))
+        # The disk engine needs this name for the raise, which follows the conversion to the new cluster.
+        obstacle = member.directory / 'keys.gone'
+        obstacle.touch()
+        member.engine, member.flags = 'disk', [FORCE]
+        self.assertFalse(member.try_start())
+        self.assertIn('continues alone', member.log())
+        obstacle.unlink()
         member.flags = []
         self.assert_raised([member.start()], seen)
 
