@@ -64,6 +64,7 @@ class HeldRenewalTest : public testing::TestWithParam<bool> {
 
   void Begin() {
     cluster.options.election_timeout_micros = cluster.cluster().options.election_timeout_micros = kSecond;
+    cluster.options.lease_ttl_min_seconds = 1;
     cluster.StartAll();
     leader = cluster.cluster().AwaitLeader();
     member = GetParam() ? leader : cluster.Other(leader);
@@ -138,6 +139,7 @@ TEST_P(HeldRenewalTest, KeepsALeaseThroughATransferThatFails) {
 TEST_P(HeldRenewalTest, KeepsALeaseWhileTheLeaderHasRoomOnlyForSmallerCommands) {
   constexpr uint64_t kBytesMax = 4096;
   cluster.cluster().options.requests.bytes_max = kBytesMax;
+  cluster.cluster().link_micros = 10'000;
   Begin();
   ASSERT_NO_FATAL_FAILURE(Grant(1));
   // Reads that wait all the time leave room for an expiry, but not for a renewal.
