@@ -123,14 +123,21 @@ TEST_P(HeldRenewalTest, KeepsALeaseOnDisksThatAreSlowerThanItsTtl) {
 TEST_P(HeldRenewalTest, KeepsALeaseThroughATransferThatFails) {
   Begin();
   const uint32_t silent = 6 - leader - cluster.Other(leader);
-  cluster.cluster().cut_off = {silent};
-  // The transfer ends at various moments between two of the leader's ticks.
-  for (int64_t offset = 0; offset < kSecond / 4; offset += kSecond / 100) {
+  Driver& driver = cluster.cluster().driver(leader);
+  // The transfer ends at various moments between two of the leader's ticks, when the lease is overdue.
+  for (int64_t offset = 0; offset < kSecond / 4; offset += kSecond / 300) {
+    cluster.cluster().cut_off = {};
+    cluster.clock().Advance(2 * kSecond - cluster.clock().now_micros() % kSecond);
     ASSERT_NO_FATAL_FAILURE(Grant(1));
-    cluster.clock().Advance(kSecond / 4 + offset);
-    ASSERT_TRUE(cluster.cluster().driver(leader).TransferLeadership(NodeId{silent}, [](const Answer&) {}).ok());
-    cluster.clock().Advance(kSecond / 100);
-    ASSERT_NO_FATAL_FAILURE(AwaitAnswer(*Renew()));
+    cluster.clock().Advance(kSecond / 2);
+    const auto transfer = driver.TransferLeadership(NodeId{silent}, [](const Answer&) {});
+    ASSERT_TRUE(transfer.ok());
+    cluster.cluster().cut_off = {silent};
+    const auto stream = Renew();
+    cluster.clock().Advance(6 * kSecond / 10 + offset);
+    ASSERT_TRUE(driver.state().transfer.has_value());
+    driver.Cancel(*transfer);
+    ASSERT_NO_FATAL_FAILURE(AwaitAnswer(*stream));
     ASSERT_TRUE(LeaseExists()) << offset;
   }
   ExpectExpiryWithin(2 * kSecond);
