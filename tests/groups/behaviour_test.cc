@@ -48,6 +48,17 @@ TEST_F(ManyGroups, EachGroupKeepsItsOwnStateAndMembersThroughARestart) {
   EXPECT_TRUE(absl::IsNotFound(node(1).Propose(11, "a=b").status));
 }
 
+TEST_F(ManyGroups, OnlyAProgramsObserverMakesAGroupsLeaseBinding) {
+  options(1).make_observer = [](GroupId group) { return group == 1 ? std::make_unique<NodeObserver>() : nullptr; };
+  Start({1});
+  Create(1, 2, {1});
+  const auto check = [](GroupSet& groups) {
+    EXPECT_TRUE(groups.Find(1)->options().driver.reports_leading);
+    EXPECT_FALSE(groups.Find(2)->options().driver.reports_leading);
+  };
+  EXPECT_EQ(node(1).Run(check), absl::OkStatus());
+}
+
 TEST_F(ManyGroups, WritesOfOneLoopIterationShareASync) {
   constexpr GroupId kGroups = 50;
   Start({1});
