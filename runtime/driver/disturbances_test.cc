@@ -301,6 +301,7 @@ TEST_F(PromiseTest, ALeaseThatNoProgramSeesDelaysNoFailover) {
   EXPECT_FALSE(watches_[1].leads);
   cluster_.Stop(1);
   cluster_.ReportGone(1);
+  EXPECT_LE(cluster_.MicrosUntilLeader(), kSecond / 4);
   EXPECT_TRUE(cluster_.clock().RunUntil([this] { return watches_[2].leads || watches_[3].leads; }, kSecond / 4));
 }
 
