@@ -238,7 +238,7 @@ TEST(ServerTest, ServesNoAnonymousCallWhileItEnablesAuthentication) {
   auto refused = anonymous->PutAsync("anonymous", "x", {}, kTimeout);
   auto served = root->PutAsync("root", "x", {}, kTimeout);
   // While authentication is off, any token would do.
-  EXPECT_THAT(Shell("curl -s --noproxy '*' -H 'Authorization: invented' -d '{\"key\":\"YQ==\"}' " +
+  EXPECT_THAT(Shell("curl -s --noproxy '*' -w '\\n' -H 'Authorization: invented' -d '{\"key\":\"YQ==\"}' " +
                     server->client_url() + "/v3/kv/put"),
               HasSubstr("\"error\""));
   EXPECT_FALSE(refused.Get().ok());
