@@ -143,7 +143,7 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
     absl::Status marked = MarkFlag(env, settings.data_dir, &MemberRecord::has_sessions_to_end);
     if (!marked.ok() && (record.has_znodes || !absl::IsResourceExhausted(marked))) return marked;
     log.Warn(
-        "--force-new-cluster was already applied by an earlier start, and is ignored: remove it from the "
+        "--force-new-cluster was already applied by an earlier start, and keeps the cluster: remove it from the "
         "command line. If a majority is lost again, start once without it, and then with it");
     return absl::OkStatus();
   }

@@ -243,6 +243,11 @@ bool Monitor::Started(uint64_t step, const DiskView& disk, const State& state, c
   const bool has_committed_alone = node.any_disk && !configuration.joint() &&
                                    configuration.voters == NodeSet{state.id} && disk.voted_for == state.id &&
                                    disk.snapshot.last_included.term > watch_.history.newest_leader_term();
+  if (const Index index = state.log.configuration().index;
+      has_committed_alone && !first_start && index > committed_configuration_index()) {
+    watch_.history.configurations().push_back(
+        {index, ContentOf(configuration), watch_.history.ElectorateOf(configuration)});
+  }
   node.id = state.id;
   node.started = node.alive = true;
   node.start = state.start;

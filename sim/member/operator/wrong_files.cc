@@ -279,6 +279,7 @@ class WrongFiles {
       return context_.world.Fail("BackupComplete", {host_->number(), 0},
                                  "a member that reaches no majority saves a backup, which may lack " + last_key_);
     if (absl::StrContains(backup.status().message(), "--force-new-cluster")) {
+      site_.ledger().ExpectNewHistory();
       site_.ledger().Diverge({}, "the other members are given up");
       host_->line().forces_new_cluster = true;
       if (!Starts("its newest files, with --force-new-cluster", newest().Clone()) || !Applies(*host_, key))
