@@ -43,11 +43,13 @@ std::string FindOversizedLog(const Context& context, Host& host) {
   // A large batch of writes can make a segment larger than usual, so the bound uses the size of the largest segment.
   const std::string directory = PathOn(context.tuning, DiskRole::kLog, "shared-log");
   uint64_t segment_bytes = 0;
+  uint64_t bytes = 0;
   for (const std::string& path : FilesAt(host.disk(), directory)) {
+    if (path.starts_with(directory + "/newest")) continue;  // It has one block, whatever the log holds.
     segment_bytes = std::max(segment_bytes, BytesAt(host, path));
+    bytes += BytesAt(host, path);
   }
   const uint64_t bound = 4 * live_bytes + kExtraSegments * segment_bytes + context.tuning.process.spare_bytes_max;
-  const uint64_t bytes = BytesAt(host, directory);
   if (bytes <= bound) return "";
   return absl::StrCat("the shared log takes ", bytes, " bytes for at most ", live_bytes, " live ones");
 }
