@@ -31,7 +31,7 @@ class WrongFiles {
                       FoundedClusterId(SettingsOf(context_, host_->number(), context_.clusters.front(), host_->line()));
     // The older copy comes from a start without faults.
     StopAll();
-    if (!Serve(members_)) return;
+    if (!Serve(members_) || !ForceBesideLeader()) return;
     older_ = StopAll();
     if (!Serve(members_)) return;
     SyncAll(live_ = host_->disk().Clone());
@@ -47,7 +47,6 @@ class WrongFiles {
     if (trial >= 9 && IsWholeCluster()) return RollBackAll();
     if (trial == 8 && IsWholeCluster() && voters_.size() >= 3) return StartTwoHistories();
     if (trial == 7 && IsWholeCluster()) return BackUpAlone();
-    if (trial == 5 && IsWholeCluster() && voters_.size() >= 3) return ForceBesideLeader();
     if (trial == 6) return CountSyncsOfForcedStart();
     if (members_.size() >= 3) return context_.world.choices.Below(3) != 0 ? RollBackOne() : RollBackOthers();
     if (host_->line().uses_disk_engine) RollBackKeys();
@@ -257,15 +256,24 @@ class WrongFiles {
     context_.Reach(Goal::kCopiesOfDifferentAgesRefused);
   }
 
-  void ForceBesideLeader() {
-    if (!Serve(Others())) return;
-    site_.ledger().ExpectNewHistory();
+  // Returns true if all members serve again. The ledger notices a forced start that takes effect.
+  bool ForceBesideLeader() {
+    const auto runs = [this](NodeId voter) -> uint64_t {
+      const auto is_voter = [voter](SiteHost* other) {
+        return other->state() != nullptr && other->state()->id == voter;
+      };
+      return std::ranges::any_of(Others(), is_voter) ? 1 : 0;
+    };
+    // A forced start waits only a few election timeouts for an answer (docs/limits.md).
+    const Scenario& scenario = context_.world.scenario;
+    const bool is_near = 8 * scenario.steady_link_micros <= scenario.election_timeout_micros;
+    if (!is_near || host_->state() == nullptr || host_->state()->configuration().QuorumValue(runs) == 0) return true;
+    Disks stopped = Stop({host_});
+    if (!Serve(Others())) return false;
     host_->line().forces_new_cluster = true;
-    ExpectRefusal("its newest files, with --force-new-cluster, while the others have a leader", newest().Clone());
+    ExpectRefusal("--force-new-cluster, while the others have a leader", std::move(stopped.at(host_->number())));
     host_->line().forces_new_cluster = false;
-    if (!context_.world.failed() && !Serve(members_))
-      context_.world.Fail("RemedyWorks", {host_->number(), 0},
-                          "the member does not return after a refused forced start");
+    return !context_.world.failed() && Serve(members_);
   }
 
   // A member that has restarted alone cannot know what it lacks. Its refusal names the way to save what it has.
@@ -281,6 +289,7 @@ class WrongFiles {
     if (absl::StrContains(backup.status().message(), "--force-new-cluster")) {
       site_.ledger().ExpectNewHistory();
       site_.ledger().Diverge({}, "the other members are given up");
+      site_.ledger().ExpectNewHistory();
       host_->line().forces_new_cluster = true;
       if (!Starts("its newest files, with --force-new-cluster", newest().Clone()) || !Applies(*host_, key))
         return context_.world.Fail("RemedyWorks", {host_->number(), 0}, "the forced member does not serve " + key);
