@@ -289,7 +289,6 @@ class WrongFiles {
     if (absl::StrContains(backup.status().message(), "--force-new-cluster")) {
       site_.ledger().ExpectNewHistory();
       site_.ledger().Diverge({}, "the other members are given up");
-      site_.ledger().ExpectNewHistory();
       host_->line().forces_new_cluster = true;
       if (!Starts("its newest files, with --force-new-cluster", newest().Clone()) || !Applies(*host_, key))
         return context_.world.Fail("RemedyWorks", {host_->number(), 0}, "the forced member does not serve " + key);
