@@ -40,6 +40,10 @@ lockstep_library(lockstep.runtime.remedy
   DIRECTORY runtime
   SOURCES remedy.cc
   LINKS absl::status absl::strings)
+lockstep_library(lockstep.runtime.web_access
+  DIRECTORY runtime
+  SOURCES web_access.cc
+  LINKS absl::strings)
 lockstep_library(lockstep.runtime.protos.protos
   DIRECTORY runtime/protos
   SOURCES descriptors.cc
@@ -72,8 +76,8 @@ lockstep_library(lockstep.runtime.storage.snapshots.snapshots
 lockstep_library(lockstep.runtime.driver.driver
   DIRECTORY runtime/driver
   SOURCES append_queue.cc applier.cc catch_up_throttle.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc
-    driver_handover.cc driver_outcomes.cc driver_requests.cc driver_start.cc former_leases.cc handover.cc latencies.cc
-    limits.cc log_clock.cc payload_cache.cc quorum_time.cc read_ahead.cc requests.cc restore_machine.cc silence.cc
+    driver_handover.cc driver_outcomes.cc driver_requests.cc driver_start.cc handover.cc latencies.cc limits.cc
+    log_clock.cc payload_cache.cc quorum_time.cc read_ahead.cc requests.cc restore_machine.cc silence.cc
     snapshotter.cc state_at_start.cc state_exporter.cc timeouts.cc writes.cc
   PARTS 2
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
@@ -86,8 +90,8 @@ lockstep_library(lockstep.runtime.peers.peers
   LINKS absl::status absl::strings lockstep.runtime.codec.codec lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.group.bootstrap.bootstrap
   DIRECTORY runtime/group/bootstrap
-  SOURCES acknowledged_position.cc ancestry.cc census.cc founder.cc founding.cc founding_text.cc removal.cc
-    rollback_census.cc rollback_detector.cc rollback_handshake.cc roster.cc
+  SOURCES acknowledged_position.cc ancestry.cc founder.cc founding.cc founding_text.cc removal.cc rollback_detector.cc
+    rollback_handshake.cc roster.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.runtime)
@@ -104,9 +108,9 @@ lockstep_library(lockstep.runtime.group.clients.clients
     lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.storage.segments.segments
   DIRECTORY runtime/storage/segments
-  SOURCES segment_pool.cc
+  SOURCES seal.cc segment_pool.cc
   PARTS 1
-  LINKS absl::status lockstep.runtime.runtime)
+  LINKS absl::status absl::strings lockstep.runtime.crc32c lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.storage.wal.wal
   DIRECTORY runtime/storage/wal
   SOURCES log.cc log_index.cc log_open.cc log_read.cc newest_segment.cc record.cc replay.cc
@@ -115,8 +119,9 @@ lockstep_library(lockstep.runtime.storage.wal.wal
     lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.runtime.storage.segments.segments)
 lockstep_library(lockstep.runtime.group.group
   DIRECTORY runtime/group
-  SOURCES backup.cc cluster_version.cc data_directory.cc group.cc group_options.cc group_requests.cc kind_exchange.cc
-    machine_kind.cc members.cc new_cluster.cc offline_files.cc promise_record.cc save_snapshot.cc state_comparison.cc
+  SOURCES backup.cc cluster_version.cc data_directory.cc divergence_record.cc group.cc group_options.cc
+    group_requests.cc kind_exchange.cc machine_kind.cc members.cc new_cluster.cc offline_files.cc promise_record.cc
+    save_snapshot.cc state_comparison.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
@@ -194,15 +199,16 @@ lockstep_library(lockstep.runtime.timing.timing
   LINKS absl::strings lockstep.core.core lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
-  SOURCES addresses.cc disk_space.cc event_logger.cc node.cc node_metrics.cc node_thread.cc node_vitals.cc
-    observer_thread.cc request_queue.cc
+  SOURCES addresses.cc disk_space.cc event_logger.cc former_members.cc id_probe.cc incarnation.cc member_ids.cc
+    node.cc node_metrics.cc node_thread.cc node_vitals.cc observer_thread.cc request_queue.cc
   PARTS 1
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.descriptors.descriptors lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.clients.clients lockstep.runtime.group.group lockstep.runtime.limits.limits
     lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.posix.posix
     lockstep.runtime.posix.threads lockstep.runtime.recording.recording lockstep.runtime.remedy
-    lockstep.runtime.runtime lockstep.runtime.storage.stamp.stamp lockstep.runtime.timing.timing)
+    lockstep.runtime.runtime lockstep.runtime.storage.stamp.stamp lockstep.runtime.storage.wal.wal
+    lockstep.runtime.timing.timing lockstep.runtime.web_access)
 lockstep_component(node
   LINKS Lockstep::core lockstep.runtime.machine.machine lockstep.runtime.node.node lockstep.runtime.posix.posix)
 lockstep_library(lockstep.runtime.multi.transport.transport
@@ -329,7 +335,7 @@ lockstep_library(lockstep.server.http.http
     websocket.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.limits.limits
-    lockstep.runtime.runtime lockstep.server.rpc.rpc pkg:libcrypto pkg:libnghttp2)
+    lockstep.runtime.runtime lockstep.runtime.web_access lockstep.server.rpc.rpc pkg:libcrypto pkg:libnghttp2)
 lockstep_library(lockstep.server.kv.kv
   DIRECTORY server/kv
   SOURCES administration.cc backup_stream.cc caller.cc contender.cc endpoints.cc errors.cc lease_keeper.cc
@@ -389,11 +395,11 @@ lockstep_library(lockstep.server.etcd.files.files
 lockstep_library(lockstep.server.etcd.service.service
   DIRECTORY server/etcd/service
   SOURCES access.cc auth_service.cc capacities.cc cluster_service.cc cluster_versions.cc composed_response.cc
-    context.cc corruption_check.cc dismissal.cc draft.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc
-    leader_duties.cc leaderless.cc lease_service.cc line.cc line_search.cc lock_service.cc long_writes.cc
-    maintenance_service.cc parsed_request.cc passwords.cc prefetcher.cc quota.cc quota_keeper.cc range_stream.cc
-    request_checks.cc reservation_line.cc response_budget.cc service_call.cc services.cc slice_scheduler.cc
-    snapshot_stream.cc submitter.cc watch_hub.cc watch_service.cc
+    context.cc corruption_check.cc dismissal.cc draft.cc errors.cc garbage_collector.cc held_renewals.cc jwt.cc
+    kv_service.cc leader_duties.cc leaderless.cc lease_service.cc line.cc line_search.cc lock_service.cc
+    long_writes.cc maintenance_service.cc parsed_request.cc passwords.cc prefetcher.cc quota.cc quota_keeper.cc
+    range_stream.cc request_checks.cc reservation_line.cc response_budget.cc service_call.cc services.cc
+    slice_scheduler.cc snapshot_stream.cc submitter.cc watch_hub.cc watch_service.cc
   PARTS 2
   LINKS absl::function_ref absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes
@@ -411,7 +417,7 @@ lockstep_library(lockstep.kvsm.disk.disk
     lockstep.kvsm.kvsm lockstep.runtime.rocks.rocks lockstep.runtime.runtime pkg:rocksdb)
 lockstep_library(lockstep.server.etcd.restore.restore
   DIRECTORY server/etcd/restore
-  SOURCES latest_versions.cc plan.cc rendezvous.cc restored_image.cc staging.cc
+  SOURCES latest_versions.cc plan.cc raised_image.cc rendezvous.cc restored_image.cc staging.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.crc32c lockstep.runtime.group.bootstrap.bootstrap
@@ -477,16 +483,16 @@ lockstep_library(lockstep.server.zookeeper.files.files
     pkg:snappy pkg:zlib)
 lockstep_library(lockstep.server.member.member
   DIRECTORY server/member
-  SOURCES auth_token.cc auto_compaction.cc client_servers.cc corrupt_leader.cc daemon.cc former_sessions.cc
-    full_disk_batch.cc inspection.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc
-    member_file.cc member_file_writer.cc member_monitor.cc member_server.cc member_stamps.cc members_page.cc
-    monitoring/bootstrap_monitor.cc monitoring/call_monitor.cc monitoring/certificate_monitor.cc
-    monitoring/health_pages.cc monitoring/latency_monitor.cc monitoring/memory_monitor.cc monitoring/metrics_page.cc
-    monitoring/node_monitor.cc monitoring/pages.cc monitoring/service_monitor.cc monitoring/vitals.cc networks.cc
-    publication.cc recovery_plan.cc refusals.cc restore/backup_file.cc restore/etcd_advice.cc restore/etcd_replay.cc
-    restore/restore.cc restore/restore_finish.cc restore/restored_member.cc restore/zookeeper_export.cc
-    restore/zookeeper_import.cc service_options.cc session_ending.cc space_guard.cc stale_files.cc stored_state.cc
-    survivor.cc zookeeper_port.cc
+  SOURCES auth_token.cc auto_compaction.cc client_servers.cc corrupt_leader.cc daemon.cc forced_revision.cc
+    former_sessions.cc full_disk_batch.cc inspection.cc introduction.cc join.cc keys_on_disk.cc member_addresses.cc
+    member_book.cc member_data.cc member_file.cc member_file_writer.cc member_monitor.cc member_server.cc
+    member_stamps.cc members_page.cc monitoring/bootstrap_monitor.cc monitoring/call_monitor.cc
+    monitoring/certificate_monitor.cc monitoring/health_pages.cc monitoring/latency_monitor.cc
+    monitoring/memory_monitor.cc monitoring/metrics_page.cc monitoring/node_monitor.cc monitoring/pages.cc
+    monitoring/service_monitor.cc monitoring/vitals.cc networks.cc publication.cc recovery_plan.cc refusals.cc
+    restore/backup_file.cc restore/etcd_advice.cc restore/etcd_replay.cc restore/restore.cc restore/restore_finish.cc
+    restore/restored_member.cc restore/zookeeper_export.cc restore/zookeeper_import.cc rival_search.cc
+    service_options.cc session_ending.cc space_guard.cc stale_files.cc survivor.cc zookeeper_port.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
@@ -714,47 +720,46 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/link_progress.h runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h
     runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/remedy.cc
     runtime/remedy.h runtime/shell_word.h runtime/snapshot_store.h runtime/task_queue.h runtime/version.h
-    runtime/limits/admission_queue.cc runtime/limits/admission_queue.h runtime/limits/connection_turns.cc
-    runtime/limits/connection_turns.h runtime/limits/memory_budget.cc runtime/limits/memory_budget.h
-    runtime/codec/codec.proto runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h
-    runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h
-    runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
+    runtime/web_access.cc runtime/web_access.h runtime/limits/admission_queue.cc runtime/limits/admission_queue.h
+    runtime/limits/connection_turns.cc runtime/limits/connection_turns.h runtime/limits/memory_budget.cc
+    runtime/limits/memory_budget.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
+    runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
+    runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
     runtime/driver/append_queue.cc runtime/driver/append_queue.h runtime/driver/applier.cc runtime/driver/applier.h
     runtime/driver/apply_backlog.h runtime/driver/apply_delay.h runtime/driver/background_source.h
     runtime/driver/catch_up_throttle.cc runtime/driver/catch_up_throttle.h runtime/driver/cluster_note.cc
     runtime/driver/cluster_note.h runtime/driver/consensus.h runtime/driver/deliveries.cc runtime/driver/deliveries.h
     runtime/driver/driver.cc runtime/driver/driver.h runtime/driver/driver_effects.cc
     runtime/driver/driver_handover.cc runtime/driver/driver_outcomes.cc runtime/driver/driver_requests.cc
-    runtime/driver/driver_start.cc runtime/driver/estimate.h runtime/driver/former_leases.cc
-    runtime/driver/former_leases.h runtime/driver/frozen_state.h runtime/driver/handover.cc runtime/driver/handover.h
-    runtime/driver/host.h runtime/driver/latencies.cc runtime/driver/latencies.h runtime/driver/leadership.h
-    runtime/driver/limits.cc runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h
-    runtime/driver/log_tail.h runtime/driver/machine_calls.h runtime/driver/memory_cluster.h
-    runtime/driver/open_outcomes.h runtime/driver/outcome.h runtime/driver/payload_cache.cc
-    runtime/driver/payload_cache.h runtime/driver/peer_activity.h runtime/driver/quorum_time.cc
-    runtime/driver/quorum_time.h runtime/driver/read_ahead.cc runtime/driver/read_ahead.h runtime/driver/requests.cc
-    runtime/driver/requests.h runtime/driver/restore_machine.cc runtime/driver/restore_machine.h
-    runtime/driver/restore_progress.h runtime/driver/shared_resources.h runtime/driver/silence.cc
-    runtime/driver/silence.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
+    runtime/driver/driver_start.cc runtime/driver/estimate.h runtime/driver/frozen_state.h runtime/driver/handover.cc
+    runtime/driver/handover.h runtime/driver/host.h runtime/driver/latencies.cc runtime/driver/latencies.h
+    runtime/driver/leadership.h runtime/driver/limits.cc runtime/driver/limits.h runtime/driver/log_clock.cc
+    runtime/driver/log_clock.h runtime/driver/log_tail.h runtime/driver/machine_calls.h
+    runtime/driver/memory_cluster.h runtime/driver/open_outcomes.h runtime/driver/outcome.h
+    runtime/driver/payload_cache.cc runtime/driver/payload_cache.h runtime/driver/peer_activity.h
+    runtime/driver/quorum_time.cc runtime/driver/quorum_time.h runtime/driver/read_ahead.cc
+    runtime/driver/read_ahead.h runtime/driver/requests.cc runtime/driver/requests.h runtime/driver/restore_machine.cc
+    runtime/driver/restore_machine.h runtime/driver/restore_progress.h runtime/driver/shared_resources.h
+    runtime/driver/silence.cc runtime/driver/silence.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
     runtime/driver/stall_detector.h runtime/driver/state_at_start.cc runtime/driver/state_at_start.h
     runtime/driver/state_exporter.cc runtime/driver/state_exporter.h runtime/driver/timeouts.cc
     runtime/driver/timeouts.h runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc
     runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
-    runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/forwarding_observer.h
-    runtime/group/group.cc runtime/group/group.h runtime/group/group_options.cc runtime/group/group_options.h
-    runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h
-    runtime/group/machine_kind.cc runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h
-    runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
-    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promise_record.cc
-    runtime/group/promise_record.h runtime/group/promotion.h runtime/group/read_only_files.h
-    runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
-    runtime/group/shared_storage.h runtime/group/state_comparison.cc runtime/group/state_comparison.h
-    runtime/group/bootstrap/acknowledged_position.cc runtime/group/bootstrap/acknowledged_position.h
-    runtime/group/bootstrap/ancestry.cc runtime/group/bootstrap/ancestry.h runtime/group/bootstrap/census.cc
-    runtime/group/bootstrap/census.h runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h
+    runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/divergence_record.cc
+    runtime/group/divergence_record.h runtime/group/forwarding_observer.h runtime/group/group.cc runtime/group/group.h
+    runtime/group/group_options.cc runtime/group/group_options.h runtime/group/group_requests.cc
+    runtime/group/kind_exchange.cc runtime/group/kind_exchange.h runtime/group/machine_kind.cc
+    runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h runtime/group/new_cluster.cc
+    runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc runtime/group/offline_files.h
+    runtime/group/part_host.h runtime/group/promise_record.cc runtime/group/promise_record.h runtime/group/promotion.h
+    runtime/group/read_only_files.h runtime/group/recorded_observer.h runtime/group/save_snapshot.cc
+    runtime/group/save_snapshot.h runtime/group/shared_storage.h runtime/group/state_comparison.cc
+    runtime/group/state_comparison.h runtime/group/bootstrap/acknowledged_position.cc
+    runtime/group/bootstrap/acknowledged_position.h runtime/group/bootstrap/ancestry.cc
+    runtime/group/bootstrap/ancestry.h runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h
     runtime/group/bootstrap/founding.cc runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
-    runtime/group/bootstrap/position_store.h runtime/group/bootstrap/removal.cc runtime/group/bootstrap/removal.h
-    runtime/group/bootstrap/rollback_census.cc runtime/group/bootstrap/rollback_detector.cc
+    runtime/group/bootstrap/number_line.h runtime/group/bootstrap/position_store.h runtime/group/bootstrap/removal.cc
+    runtime/group/bootstrap/removal.h runtime/group/bootstrap/rollback_detector.cc
     runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/rollback_handshake.cc
     runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h runtime/group/bootstrap/sole_voter.h
     runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h runtime/group/clients/call_admission.cc
@@ -825,9 +830,9 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h runtime/storage/packs/pack_store.cc
     runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc runtime/storage/packs/pack_writer.h
     runtime/storage/packs/scrub_mark.cc runtime/storage/packs/scrub_mark.h runtime/storage/segments/blocks.h
-    runtime/storage/segments/segment_pool.cc runtime/storage/segments/segment_pool.h
-    runtime/storage/shared_log/committer.cc runtime/storage/shared_log/committer.h
-    runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
+    runtime/storage/segments/seal.cc runtime/storage/segments/seal.h runtime/storage/segments/segment_pool.cc
+    runtime/storage/segments/segment_pool.h runtime/storage/shared_log/committer.cc
+    runtime/storage/shared_log/committer.h runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
     runtime/storage/shared_log/frame_writer.cc runtime/storage/shared_log/frame_writer.h
     runtime/storage/shared_log/live_index.cc runtime/storage/shared_log/live_index.h
     runtime/storage/shared_log/options.h runtime/storage/shared_log/payload_reader.cc
@@ -864,36 +869,37 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/gateway/json_messages.h server/etcd/gateway/json_reader.cc server/etcd/gateway/json_reader.h
     server/etcd/gateway/json_writer.cc server/etcd/gateway/json_writer.h server/etcd/gateway/paths.cc
     server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h
-    server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
-    server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
-    server/etcd/restore/staging.cc server/etcd/restore/staging.h server/etcd/service/access.cc
-    server/etcd/service/access.h server/etcd/service/admit_call.h server/etcd/service/auth_service.cc
-    server/etcd/service/auth_service.h server/etcd/service/capacities.cc server/etcd/service/capacities.h
-    server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
-    server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h
-    server/etcd/service/composed_response.cc server/etcd/service/composed_response.h server/etcd/service/context.cc
-    server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
-    server/etcd/service/dismissal.cc server/etcd/service/dismissal.h server/etcd/service/draft.cc
-    server/etcd/service/draft.h server/etcd/service/errors.cc server/etcd/service/errors.h
-    server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc
-    server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.h
-    server/etcd/service/kv_service.cc server/etcd/service/kv_service.h server/etcd/service/lasting_calls.h
-    server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
-    server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
-    server/etcd/service/lease_service.h server/etcd/service/line.cc server/etcd/service/line.h
-    server/etcd/service/line_search.cc server/etcd/service/line_search.h server/etcd/service/lock_service.cc
-    server/etcd/service/lock_service.h server/etcd/service/long_writes.cc server/etcd/service/long_writes.h
-    server/etcd/service/maintenance_service.cc server/etcd/service/maintenance_service.h
-    server/etcd/service/member_id.h server/etcd/service/options.h server/etcd/service/parsed_request.cc
-    server/etcd/service/parsed_request.h server/etcd/service/passwords.cc server/etcd/service/passwords.h
-    server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h server/etcd/service/quota.cc
-    server/etcd/service/quota.h server/etcd/service/quota_keeper.cc server/etcd/service/quota_keeper.h
-    server/etcd/service/range_index.h server/etcd/service/range_stream.cc server/etcd/service/range_stream.h
-    server/etcd/service/request_checks.cc server/etcd/service/request_checks.h server/etcd/service/reservation_line.cc
-    server/etcd/service/reservation_line.h server/etcd/service/response_budget.cc
-    server/etcd/service/response_budget.h server/etcd/service/service_call.cc server/etcd/service/service_call.h
-    server/etcd/service/service_observer.h server/etcd/service/services.cc server/etcd/service/services.h
-    server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
+    server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/raised_image.cc
+    server/etcd/restore/raised_image.h server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h
+    server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h server/etcd/restore/staging.cc
+    server/etcd/restore/staging.h server/etcd/service/access.cc server/etcd/service/access.h
+    server/etcd/service/admit_call.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
+    server/etcd/service/capacities.cc server/etcd/service/capacities.h server/etcd/service/cluster_service.cc
+    server/etcd/service/cluster_service.h server/etcd/service/cluster_versions.cc
+    server/etcd/service/cluster_versions.h server/etcd/service/composed_response.cc
+    server/etcd/service/composed_response.h server/etcd/service/context.cc server/etcd/service/context.h
+    server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h server/etcd/service/dismissal.cc
+    server/etcd/service/dismissal.h server/etcd/service/draft.cc server/etcd/service/draft.h
+    server/etcd/service/errors.cc server/etcd/service/errors.h server/etcd/service/garbage_collector.cc
+    server/etcd/service/garbage_collector.h server/etcd/service/held_renewals.cc server/etcd/service/held_renewals.h
+    server/etcd/service/jwt.cc server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h
+    server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc server/etcd/service/kv_service.h
+    server/etcd/service/lasting_calls.h server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h
+    server/etcd/service/leaderless.cc server/etcd/service/leaderless.h server/etcd/service/lease_ids.h
+    server/etcd/service/lease_service.cc server/etcd/service/lease_service.h server/etcd/service/line.cc
+    server/etcd/service/line.h server/etcd/service/line_search.cc server/etcd/service/line_search.h
+    server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
+    server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
+    server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
+    server/etcd/service/parsed_request.cc server/etcd/service/parsed_request.h server/etcd/service/passwords.cc
+    server/etcd/service/passwords.h server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h
+    server/etcd/service/quota.cc server/etcd/service/quota.h server/etcd/service/quota_keeper.cc
+    server/etcd/service/quota_keeper.h server/etcd/service/range_index.h server/etcd/service/range_stream.cc
+    server/etcd/service/range_stream.h server/etcd/service/request_checks.cc server/etcd/service/request_checks.h
+    server/etcd/service/reservation_line.cc server/etcd/service/reservation_line.h
+    server/etcd/service/response_budget.cc server/etcd/service/response_budget.h server/etcd/service/service_call.cc
+    server/etcd/service/service_call.h server/etcd/service/service_observer.h server/etcd/service/services.cc
+    server/etcd/service/services.h server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
     server/etcd/service/snapshot_stream.cc server/etcd/service/snapshot_stream.h server/etcd/service/submitter.cc
     server/etcd/service/submitter.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h
     server/etcd/service/watch_service.cc server/etcd/service/watch_service.h server/http/body_reservation.h
@@ -914,27 +920,29 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/kv/watch_stream.cc server/kv/watch_stream.h server/member/auth_token.cc server/member/auth_token.h
     server/member/auto_compaction.cc server/member/auto_compaction.h server/member/client_servers.cc
     server/member/client_servers.h server/member/corrupt_leader.cc server/member/corrupt_leader.h
-    server/member/daemon.cc server/member/daemon.h server/member/environment.h server/member/former_sessions.cc
-    server/member/former_sessions.h server/member/full_disk_batch.cc server/member/full_disk_batch.h
-    server/member/inspection.cc server/member/inspection.h server/member/introduction.cc server/member/introduction.h
-    server/member/join.cc server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h
-    server/member/member_book.cc server/member/member_book.h server/member/member_data.cc server/member/member_data.h
-    server/member/member_file.cc server/member/member_file.h server/member/member_file_writer.cc
-    server/member/member_file_writer.h server/member/member_monitor.cc server/member/member_monitor.h
-    server/member/member_server.cc server/member/member_server.h server/member/member_stamps.cc
-    server/member/member_stamps.h server/member/members_page.cc server/member/members_page.h
-    server/member/monitoring/bootstrap_monitor.cc server/member/monitoring/bootstrap_monitor.h
-    server/member/monitoring/call_monitor.cc server/member/monitoring/call_monitor.h
-    server/member/monitoring/certificate_monitor.cc server/member/monitoring/certificate_monitor.h
-    server/member/monitoring/health_pages.cc server/member/monitoring/health_pages.h
-    server/member/monitoring/latency_monitor.cc server/member/monitoring/latency_monitor.h
-    server/member/monitoring/memory_monitor.cc server/member/monitoring/memory_monitor.h
-    server/member/monitoring/metrics_page.cc server/member/monitoring/metrics_page.h
-    server/member/monitoring/node_monitor.cc server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc
-    server/member/monitoring/pages.h server/member/monitoring/service_monitor.cc
-    server/member/monitoring/service_monitor.h server/member/monitoring/vitals.cc server/member/monitoring/vitals.h
-    server/member/networks.cc server/member/networks.h server/member/publication.cc server/member/publication.h
-    server/member/recovery_plan.cc server/member/recovery_plan.h server/member/refusals.cc server/member/refusals.h
+    server/member/daemon.cc server/member/daemon.h server/member/environment.h server/member/forced_revision.cc
+    server/member/forced_revision.h server/member/former_sessions.cc server/member/former_sessions.h
+    server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/inspection.cc
+    server/member/inspection.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
+    server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_addresses.cc
+    server/member/member_addresses.h server/member/member_book.cc server/member/member_book.h
+    server/member/member_data.cc server/member/member_data.h server/member/member_file.cc server/member/member_file.h
+    server/member/member_file_writer.cc server/member/member_file_writer.h server/member/member_monitor.cc
+    server/member/member_monitor.h server/member/member_server.cc server/member/member_server.h
+    server/member/member_stamps.cc server/member/member_stamps.h server/member/members_page.cc
+    server/member/members_page.h server/member/monitoring/bootstrap_monitor.cc
+    server/member/monitoring/bootstrap_monitor.h server/member/monitoring/call_monitor.cc
+    server/member/monitoring/call_monitor.h server/member/monitoring/certificate_monitor.cc
+    server/member/monitoring/certificate_monitor.h server/member/monitoring/health_pages.cc
+    server/member/monitoring/health_pages.h server/member/monitoring/latency_monitor.cc
+    server/member/monitoring/latency_monitor.h server/member/monitoring/memory_monitor.cc
+    server/member/monitoring/memory_monitor.h server/member/monitoring/metrics_page.cc
+    server/member/monitoring/metrics_page.h server/member/monitoring/node_monitor.cc
+    server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc server/member/monitoring/pages.h
+    server/member/monitoring/service_monitor.cc server/member/monitoring/service_monitor.h
+    server/member/monitoring/vitals.cc server/member/monitoring/vitals.h server/member/networks.cc
+    server/member/networks.h server/member/publication.cc server/member/publication.h server/member/recovery_plan.cc
+    server/member/recovery_plan.h server/member/refusals.cc server/member/refusals.h
     server/member/restore/backup_file.cc server/member/restore/backup_file.h server/member/restore/etcd_advice.cc
     server/member/restore/etcd_advice.h server/member/restore/etcd_replay.cc server/member/restore/etcd_replay.h
     server/member/restore/restore.cc server/member/restore/restore.h server/member/restore/restore_finish.cc
@@ -942,60 +950,61 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/restore/restored_member.cc server/member/restore/restored_member.h
     server/member/restore/zookeeper_export.cc server/member/restore/zookeeper_export.h
     server/member/restore/zookeeper_import.cc server/member/restore/zookeeper_import.h server/member/restore_options.h
-    server/member/service_options.cc server/member/service_options.h server/member/session_ending.cc
-    server/member/session_ending.h server/member/settings.cc server/member/settings.h server/member/space_guard.cc
-    server/member/space_guard.h server/member/stale_files.cc server/member/stale_files.h server/member/stored_state.cc
-    server/member/stored_state.h server/member/survivor.cc server/member/survivor.h server/member/zookeeper_port.cc
-    server/member/zookeeper_port.h server/rpc/congestion.h server/rpc/health.cc server/rpc/health.h
-    server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc
-    server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto
-    server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h
-    server/rpc/rpc_client.h server/store/image_source.h server/store/kv_machine.cc server/store/kv_machine.h
-    server/store/replicated_store.h server/telemetry/log_lines.cc server/telemetry/log_lines.h
-    server/telemetry/log_rotation.h server/telemetry/metrics.h server/telemetry/peer_monitor.cc
-    server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc server/telemetry/process_metrics.h
-    server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h server/telemetry/symptom.cc
-    server/telemetry/symptom.h server/telemetry/timed_machine.h server/zookeeper/admin_commands.cc
-    server/zookeeper/admin_commands.h server/zookeeper/batcher.cc server/zookeeper/batcher.h
-    server/zookeeper/channel.cc server/zookeeper/channel.h server/zookeeper/check_options.cc
-    server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
-    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
-    server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc server/zookeeper/event_batcher.h
-    server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h server/zookeeper/frames.cc
-    server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h
-    server/zookeeper/held_output.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h server/zookeeper/lease.cc
-    server/zookeeper/lease.h server/zookeeper/local_requests.cc server/zookeeper/local_requests.h
-    server/zookeeper/options.h server/zookeeper/output_queue.cc server/zookeeper/output_queue.h
-    server/zookeeper/overview.cc server/zookeeper/overview.h server/zookeeper/owned_sessions.cc
-    server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h
-    server/zookeeper/recovery_gate.cc server/zookeeper/recovery_gate.h server/zookeeper/replica.h
-    server/zookeeper/reported_sessions.cc server/zookeeper/reported_sessions.h server/zookeeper/request_queue.cc
-    server/zookeeper/request_queue.h server/zookeeper/sasl.h server/zookeeper/server.cc server/zookeeper/server.h
-    server/zookeeper/silence_report.cc server/zookeeper/silence_report.h server/zookeeper/traffic.h
-    server/zookeeper/watch_table.cc server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc
-    server/zookeeper/files/compatibility.h server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h
-    server/zookeeper/files/data_tree.cc server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc
-    server/zookeeper/files/log_reader.h server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h
-    server/zookeeper/files/snapshot_reader.cc server/zookeeper/files/snapshot_reader.h
-    server/zookeeper/files/snapshot_writer.cc server/zookeeper/files/snapshot_writer.h
-    server/zookeeper/files/stream.cc server/zookeeper/files/stream.h server/zookeeper/files/transaction.cc
-    server/zookeeper/files/transaction.h server/zookeeper/files/testing/ensemble.cc
-    server/zookeeper/files/testing/ensemble.h server/zookeeper/files/testing/file_writer.cc
-    server/zookeeper/files/testing/file_writer.h server/zookeeper/files/testing/memory_file_system.h
-    sim/application_run.h sim/calm_scenario.cc sim/calm_scenario.h sim/campaign.cc sim/campaign.h sim/choices.cc
-    sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h sim/conversation.h sim/cuts.cc
-    sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/disturbance.cc sim/disturbance.h sim/disturbances.cc
-    sim/disturbances.h sim/draw.h sim/entry_timer.h sim/event_queue.cc sim/event_queue.h sim/excuses.h sim/faults.cc
-    sim/faults.h sim/faulty_disk.cc sim/faulty_disk.h sim/first_difference.cc sim/first_difference.h sim/forecast.cc
-    sim/forecast.h sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc
-    sim/load_comparison.cc sim/load_comparison.h sim/lost_voters.cc sim/lost_voters.h sim/membership.cc
-    sim/membership.h sim/nemesis.cc sim/nemesis.h sim/node_runner.cc sim/node_runner.h sim/observer.h sim/operators.cc
-    sim/pool.h sim/portable_watch.h sim/promises.cc sim/promises.h sim/quiet_periods.cc sim/rare_moments.cc
-    sim/rare_moments.h sim/registers.cc sim/registers.h sim/request_note.h sim/run.cc sim/run.h sim/run_names.cc
-    sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/settings.h sim/simulation.cc sim/simulation.h
-    sim/stack_info.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc
-    sim/table_runner.h sim/wires.cc sim/wires.h sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc
-    sim/adapter/adapter.h sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
+    server/member/rival_search.cc server/member/rival_search.h server/member/service_options.cc
+    server/member/service_options.h server/member/session_ending.cc server/member/session_ending.h
+    server/member/settings.cc server/member/settings.h server/member/space_guard.cc server/member/space_guard.h
+    server/member/stale_files.cc server/member/stale_files.h server/member/survivor.cc server/member/survivor.h
+    server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/congestion.h server/rpc/health.cc
+    server/rpc/health.h server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h
+    server/rpc/memory_rpc.cc server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h
+    server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h
+    server/rpc/rpc_channel.h server/rpc/rpc_client.h server/store/image_source.h server/store/kv_machine.cc
+    server/store/kv_machine.h server/store/replicated_store.h server/telemetry/log_lines.cc
+    server/telemetry/log_lines.h server/telemetry/log_rotation.h server/telemetry/metrics.h
+    server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc
+    server/telemetry/process_metrics.h server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h
+    server/telemetry/symptom.cc server/telemetry/symptom.h server/telemetry/timed_machine.h
+    server/zookeeper/admin_commands.cc server/zookeeper/admin_commands.h server/zookeeper/batcher.cc
+    server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
+    server/zookeeper/check_options.cc server/zookeeper/client_connection.cc server/zookeeper/client_connection.h
+    server/zookeeper/context.h server/zookeeper/credentials.cc server/zookeeper/credentials.h
+    server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc
+    server/zookeeper/event_batcher.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
+    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc
+    server/zookeeper/hashes.h server/zookeeper/held_output.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h
+    server/zookeeper/lease.cc server/zookeeper/lease.h server/zookeeper/local_requests.cc
+    server/zookeeper/local_requests.h server/zookeeper/options.h server/zookeeper/output_queue.cc
+    server/zookeeper/output_queue.h server/zookeeper/overview.cc server/zookeeper/overview.h
+    server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc
+    server/zookeeper/principal_rules.h server/zookeeper/recovery_gate.cc server/zookeeper/recovery_gate.h
+    server/zookeeper/replica.h server/zookeeper/reported_sessions.cc server/zookeeper/reported_sessions.h
+    server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
+    server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/silence_report.cc
+    server/zookeeper/silence_report.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
+    server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
+    server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
+    server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h
+    server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h server/zookeeper/files/snapshot_reader.cc
+    server/zookeeper/files/snapshot_reader.h server/zookeeper/files/snapshot_writer.cc
+    server/zookeeper/files/snapshot_writer.h server/zookeeper/files/stream.cc server/zookeeper/files/stream.h
+    server/zookeeper/files/transaction.cc server/zookeeper/files/transaction.h
+    server/zookeeper/files/testing/ensemble.cc server/zookeeper/files/testing/ensemble.h
+    server/zookeeper/files/testing/file_writer.cc server/zookeeper/files/testing/file_writer.h
+    server/zookeeper/files/testing/memory_file_system.h sim/application_run.h sim/calm_scenario.cc sim/calm_scenario.h
+    sim/campaign.cc sim/campaign.h sim/choices.cc sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h
+    sim/conversation.h sim/cuts.cc sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/disturbance.cc
+    sim/disturbance.h sim/disturbances.cc sim/disturbances.h sim/draw.h sim/entry_timer.h sim/event_queue.cc
+    sim/event_queue.h sim/excuses.h sim/faults.cc sim/faults.h sim/faulty_disk.cc sim/faulty_disk.h
+    sim/first_difference.cc sim/first_difference.h sim/forecast.cc sim/forecast.h sim/history.cc sim/history.h
+    sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc sim/load_comparison.cc sim/load_comparison.h
+    sim/lost_voters.cc sim/lost_voters.h sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h
+    sim/node_runner.cc sim/node_runner.h sim/observer.h sim/operators.cc sim/pool.h sim/portable_watch.h
+    sim/promises.cc sim/promises.h sim/quiet_periods.cc sim/rare_moments.cc sim/rare_moments.h sim/registers.cc
+    sim/registers.h sim/request_note.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h
+    sim/server_disk.h sim/settings.h sim/simulation.cc sim/simulation.h sim/stack_info.h sim/stream_replay.cc
+    sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc sim/table_runner.h sim/wires.cc sim/wires.h
+    sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc sim/adapter/adapter.h
+    sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
     sim/adapter/adapter_node.h sim/adapter/adapter_runner.cc sim/adapter/adapter_runner.h sim/adapter/adapter_step.cc
     sim/adapter/applied_commands.cc sim/adapter/applied_commands.h sim/adapter/child.cc sim/adapter/child.h
     sim/adapter/child_cpu.cc sim/adapter/child_cpu.h sim/adapter/conformance.cc sim/adapter/conformance.h

@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Checks that the installed headers are those in installed_headers.txt, because each is a compatibility promise.
+"""Checks that the installed headers are those in installed_headers.txt, so that none is added or lost by mistake.
 
     tools/package/installed_headers.py [--add]
 
