@@ -211,7 +211,7 @@ TEST_F(StagingTest, APlanOfRelease040KeepsItsRevision) {
   "bump_revision": 0,
   "digest": "589e0472cf91615c6f573271152fa55c223f5e27fc874d37394c9d7c67e20841",
   "format": 1,
-  "founding": "disk 79fef3d85b80dd45\nvoters 1.0 2.0\n",
+  "founding": "disk 57091bc32dadd4dd\nvoters 1.0 2.0\n",
   "members": [
     {
       "name": "m1",
@@ -230,7 +230,7 @@ TEST_F(StagingTest, APlanOfRelease040KeepsItsRevision) {
   "self": 1,
   "token": "etcd-cluster"
 }
-crc32c 7d8f2aba
+crc32c baba4dde
 )";
   const auto plan = DecodePlan(text);
   ASSERT_EQ(plan.status(), absl::OkStatus());
