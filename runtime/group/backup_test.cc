@@ -179,6 +179,7 @@ TEST_F(BackupTest, NoRecoveryIssuesATermAgain) {
   for (const uint32_t number : {3, 7}) {
     EXPECT_EQ(At(number).state().role, Role::kLeader);
     EXPECT_GT(At(number).state().current_term, issued);
+    EXPECT_GE(At(number).state().current_term % kTermsPerEpoch, kTermsPerEpoch / 2);
   }
 }
 

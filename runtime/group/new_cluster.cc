@@ -87,9 +87,11 @@ absl::StatusOr<DataDirectory> OpenStaged(OfflineFiles& staged, Entropy& entropy,
   return data;
 }
 
-// Returns the term at which the new cluster continues from `term`.
+// Returns the term at which the new cluster continues from `term`. The second half of an epoch lets a state machine
+// tell this recovery from those of earlier releases, whose logs must keep their meaning (docs/formats.md).
 Term FirstTerm(Term term, const DataDirectoryOptions& options) {
-  return options.epoch_wall_millis.has_value() ? FirstTermOfNextEpoch(term, *options.epoch_wall_millis) : term;
+  if (!options.epoch_wall_millis.has_value()) return term;
+  return FirstTermOfNextEpoch(term, *options.epoch_wall_millis) + kTermsPerEpoch / 2;
 }
 
 // A checkpoint (a snapshot made of copies of the state machine's files) contains its cluster's id, so it cannot be

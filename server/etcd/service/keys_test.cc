@@ -11,7 +11,7 @@ class KeysTest : public testing::Test {
  protected:
   absl::StatusOr<Change> Do(const std::string& command) {
     std::vector<std::string> replies;
-    const runtime::Command commands[] = {{++index_, 1, command}};
+    const runtime::Command commands[] = {{++index_, term_, command}};
     store_->Apply(commands, replies);
     return ChangeOf(replies.at(0));
   }
@@ -33,6 +33,7 @@ class KeysTest : public testing::Test {
 
   std::unique_ptr<runtime::StateMachine> store_ = MakeStore();
   Index index_ = 0;
+  Term term_ = 1;
 };
 
 TEST_F(KeysTest, WhatWasPutIsFoundUntilItIsDeleted) {
@@ -44,6 +45,36 @@ TEST_F(KeysTest, WhatWasPutIsFoundUntilItIsDeleted) {
   EXPECT_EQ(Do(Delete("a"))->deleted, 1);
   EXPECT_EQ(Do(Delete("a"))->deleted, 0);
   EXPECT_THAT(Ask(Get("a")), testing::IsEmpty());
+}
+
+// A recovery in the second 1,800,000,000 continues at these terms.
+constexpr Term kRecoveredByEarlierRelease = 1'800'000'000'000'001;
+constexpr Term kRecovered = 1'800'000'000'500'001;
+
+TEST_F(KeysTest, ARecoveryIssuesNoRevisionAgain) {
+  for (const std::string& command : {Put("a", "0"), Put("a", "1"), Put("b", "2"), Put("c", "3"), Delete("c")}) {
+    ASSERT_TRUE(Do(command).ok());
+  }
+  const int64_t lost_revision = 7;
+  term_ = kRecovered;
+  EXPECT_EQ(Do(Put("b", "new"))->revision, 1'800'000'000'000'001);
+  EXPECT_FALSE(Do(PutIfUnchanged("b", lost_revision, "wrong"))->done);
+  EXPECT_THAT(Ask(GetPrefix("")), testing::ElementsAre("a=1", "b=new"));
+  EXPECT_EQ(Do(PutIfUnchanged("a", 3, "2"))->revision, 1'800'000'000'000'002);
+}
+
+TEST_F(KeysTest, ARecoveryWithinABatchRaisesOnlyTheLaterCommands) {
+  const std::string put = Put("a", "1");
+  const runtime::Command commands[] = {{1, 1, put}, {3, kRecovered, put}};
+  std::vector<std::string> replies;
+  store_->Apply(commands, replies);
+  EXPECT_EQ(ChangeOf(replies.at(0))->revision, 2);
+  EXPECT_EQ(ChangeOf(replies.at(1))->revision, 1'800'000'000'000'001);
+}
+
+TEST_F(KeysTest, TheLogOfAnEarlierReleasesRecoveryKeepsItsRevisions) {
+  term_ = kRecoveredByEarlierRelease;
+  EXPECT_EQ(Do(Put("a", "1"))->revision, 2);
 }
 
 TEST_F(KeysTest, AKeyIsChangedOnlyAsItWasLastSeen) {
