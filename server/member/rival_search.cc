@@ -78,7 +78,12 @@ absl::StatusOr<std::unique_ptr<RivalSearch>> RivalSearch::ForFormerLeader(Member
                                     "first stop all former members"));
         });
   };
-  search->FindMembers(addresses, record.cluster_id, timeout_micros, ask_for_leader);
+  // Members that start along with this one get the time to open their ports. Another cluster id proves nothing,
+  // because each recovery of the former cluster has a new one.
+  search->timer_.Set(settings.election_timeout_micros,
+                     [self = search.get(), addresses, timeout_micros, ask_for_leader] {
+                       self->FindMembers(addresses, std::nullopt, timeout_micros, ask_for_leader);
+                     });
   return search;
 }
 
@@ -106,12 +111,12 @@ std::unique_ptr<RivalSearch> RivalSearch::ForOriginal(Scheduler& scheduler, Netw
 RivalSearch::RivalSearch(Scheduler& scheduler, Network& network, Done done)
     : scheduler_(scheduler), network_(network), done_(std::move(done)), timer_(scheduler) {}
 
-void RivalSearch::FindMembers(const std::set<std::string>& addresses, uint64_t cluster, int64_t timeout_micros,
-                              const TakePage& take) {
+void RivalSearch::FindMembers(const std::set<std::string>& addresses, std::optional<uint64_t> cluster,
+                              int64_t timeout_micros, const TakePage& take) {
   for (const std::string& address : addresses) {
     Get(address, "/members", timeout_micros, [address, cluster, take](const absl::StatusOr<std::string>& text) {
       const auto page = text.ok() ? DecodeMembersPage(*text) : text.status();
-      if (page.ok() && page->cluster_id == cluster) take(address, *page);
+      if (page.ok() && page->cluster_id == cluster.value_or(page->cluster_id)) take(address, *page);
     });
   }
 }

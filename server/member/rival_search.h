@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -30,8 +31,8 @@ class RivalSearch {
 
   // The first two arguments of these functions must outlive the result. It is null if there is nobody to ask.
 
-  // Fails if --force-new-cluster would take effect, and a member of the former cluster knows a leader. Further errors:
-  // those of reading the data directory.
+  // Fails if --force-new-cluster would take effect, and a member at a former member's URL knows a leader. Further
+  // errors: those of reading the data directory.
   static absl::StatusOr<std::unique_ptr<RivalSearch>> ForFormerLeader(MemberEnvironment& env, Network& network,
                                                                       const Settings& settings, Done done);
   // Fails if the member of `record` already runs at one of its registered peer URLs. A copy of a cluster's only member
@@ -45,8 +46,8 @@ class RivalSearch {
   using TakeText = std::function<void(const absl::StatusOr<std::string>&)>;
   using TakePage = std::function<void(const std::string& address, const MembersPage&)>;
 
-  // Calls `take` for each of `addresses` at which a member of `cluster` answers.
-  void FindMembers(const std::set<std::string>& addresses, uint64_t cluster, int64_t timeout_micros,
+  // Calls `take` for each of `addresses` at which a member of `cluster` answers, or without one, any member.
+  void FindMembers(const std::set<std::string>& addresses, std::optional<uint64_t> cluster, int64_t timeout_micros,
                    const TakePage& take);
   // The search succeeds when the last request has ended.
   void Get(const std::string& address, const std::string& path, int64_t timeout_micros, TakeText take);

@@ -143,6 +143,18 @@ class IdentityTest(MemberTest):
         wait_for(lambda: not any(member.leads() for member in members), 'the last leader to step down')
         self.assertEqual(forced.start().count(), 5)
 
+    def test_a_second_forced_start_is_refused_beside_the_first(self):
+        members = [self.member('memory', number, [1, 2, 3]) for number in (1, 2, 3)]
+        self.start_all(members).fill(5)
+        for member in members:
+            self.assertEqual(member.count(), 5)
+        for member in members:
+            member.kill()
+            member.flags = ['--force-new-cluster']
+        members[0].start()
+        self.assertFalse(members[1].try_start())
+        self.assertIn('still has a leader', members[1].log())
+
     def test_a_sole_founder_that_lost_its_disk_stops(self):
         founder = self.member('memory', flags=['--election-timeout=1000']).start()
         founder.fill(5)
