@@ -2,6 +2,7 @@
 """No recovery issues a revision or a zxid again, and no backup lacks an acknowledged write."""
 import shutil
 import subprocess
+import time
 import unittest
 
 from members import HOST, PROGRAM, MemberTest, encode, wait_for
@@ -62,6 +63,20 @@ class RevisionsTest(MemberTest):
         self.assert_raised([members[0].start()], seen)
         self.restore(members[0], '--keep-revision')
         self.assertEqual(write(members[0].start()), saved + 1)
+
+    def test_a_recovery_renews_every_lease(self):
+        member = self.member('memory').start()
+        lease = member.must('lease/grant', TTL=600)['ID']
+
+        def seconds_left():
+            return int(member.must('lease/timetolive', ID=lease)['TTL'])
+        wait_for(lambda: seconds_left() <= 595, 'the lease to age')
+        write(member)
+        self.assertEqual(self.save(member).returncode, 0)
+        self.restore(member)
+        started = time.monotonic()
+        member.start()
+        self.assertGreaterEqual(seconds_left() + (time.monotonic() - started), 598)
 
     def test_each_forced_start_on_one_copy_begins_higher(self):
         for number, engine in enumerate(('memory', 'disk'), 1):

@@ -56,6 +56,7 @@ absl::Status RaisedImage::OnHead(const kvsm::proto::SnapshotHead& old_head) {
   const auto revision = raise_.From(old_head.revision(), "revision");
   if (!revision.ok()) return revision.status();
   revision_ = *revision;
+  log_millis_ = old_head.log_millis();
   kvsm::proto::SnapshotHead head = old_head;
   head.set_revision(revision_);
   head.set_compact_revision(revision_);
@@ -63,8 +64,9 @@ absl::Status RaisedImage::OnHead(const kvsm::proto::SnapshotHead& old_head) {
   return absl::OkStatus();
 }
 
+// A renewal may be among the lost writes, and its holder relies on a whole TTL.
 absl::Status RaisedImage::OnLease(kvsm::LeaseId id, int64_t ttl_seconds, int64_t deadline_millis) {
-  kvsm::AppendImageLease(output_, id, ttl_seconds, deadline_millis);
+  kvsm::AppendImageLease(output_, id, ttl_seconds, std::max(deadline_millis, log_millis_ + ttl_seconds * 1000));
   return absl::OkStatus();
 }
 

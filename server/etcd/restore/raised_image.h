@@ -1,5 +1,5 @@
 // RaisedImage raises the revision of a state (kvsm/image.h) and ZooKeeper's zxid, as a stream. It also compacts the
-// state at the new revision, so that only the newest version of each key remains.
+// state at the new revision, so that only the newest version of each key remains, and renews every lease.
 //
 // A recovery cannot know which revisions the lost writes had, nor how far an earlier recovery from the same data got.
 // It therefore continues at the Unix time in microseconds, which no cluster overtakes with its writes.
@@ -58,6 +58,7 @@ class RaisedImage final : public SnapshotSource, private kvsm::ImageParser::Hand
   LatestVersions latest_;
   Phase phase_ = Phase::kParsing;
   int64_t revision_ = 0;
+  int64_t log_millis_ = 0;
   std::string output_;
 };
 
