@@ -161,6 +161,7 @@ class Recovery {
     for (auto at = result_.segments.find(end.segment); at != result_.segments.end(); ++at) {
       const uint32_t segment = at->first;
       const bool is_last = segment == end.segment;
+      if (absl::Status status = is_last ? absl::OkStatus() : CheckUnneeded(segment); !status.ok()) return status;
       const auto content = is_last ? last_content_ : Read(segment, kFileBytesMax, true);
       if (!content.ok()) return content.status();
       const auto header = DecodeFileHeader(content->view());
