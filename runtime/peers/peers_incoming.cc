@@ -97,7 +97,9 @@ void Peers::Incoming::Disbelieve() {
       "node ", ToString(hello_->source), " is registered at ", peer.address, ", ", found, ", so the caller at ",
       hello_->address,
       " takes no part. Stop it if it is a copy. If the member has moved, run 'etcdctl member update'; a program passes "
-      "the new address to AddMember, or in `addresses`");
+      "the new address to AddMember, or in `addresses`. If this node has missed that update, start a member that has "
+      "it "
+      "and has not moved, or move the caller back");
   Write(EncodeHelloReply({0, reason, peers_.options_.self}));
   peers_.Drop(this, absl::PermissionDeniedError(reason));
 }
