@@ -35,9 +35,8 @@ constexpr auto kFlags = std::to_array<Flag>({
      "DANGEROUS: bootstrap without asking the other initial members whether this member has participated before. If it "
      "has, and has lost its disk, acknowledged writes may be lost without any error."},
     {"force-new-cluster", kSwitch, "false",
-     "Start a new single-member cluster from this member's data, after a majority is permanently lost. Writes that "
-     "only the lost members had are lost, so the revision is raised and the history compacted. While the flag stays, "
-     "the cluster stays too, but an only voter raises and compacts at each start."},
+     "Start a new single-member cluster from this member's data, after a majority is permanently lost. Writes may "
+     "be lost, so the revision is raised and the history compacted. Remove the flag afterwards."},
     {"heartbeat-interval", kNumber, "100",
      "Milliseconds between a leader's heartbeats. The default shrinks to a fifth of --election-timeout, but not below "
      "50."},
