@@ -146,8 +146,12 @@ start_alone --data-dir=m1 --zookeeper-client-port=2181 --zookeeper-client-addres
 retry open_session
 page 'Go back to ZooKeeper'
 stop_cluster
-# Once ZooKeeper has run, it also has a log. This one has only its header: the magic, the version and the database id.
-{ printf 'ZKLG\0\0\0\2' && head -c 8 /dev/zero; } >zookeeper/version-2/log.1
+# Once ZooKeeper has run, it also has a log. This one has its header, and the opening of a session in the next epoch.
+python3 - >zookeeper/version-2/log.200000001 <<'END'
+import struct, sys, zlib
+opening = struct.pack('>qiqqii', 1, 0, 0x200000001, 0, -10, 4000)
+sys.stdout.buffer.write(b'ZKLG' + struct.pack('>iqqi', 2, 0, zlib.adler32(opening), len(opening)) + opening + b'B')
+END
 ln -s zookeeper zookeeper-log
 printf '%s\n' clientPort=2181 "clientPortAddress=$cluster_host" admin.enableServer=false >zookeeper/conf/zoo.cfg
 page 'Dry run' >flags

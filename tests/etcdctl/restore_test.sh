@@ -110,6 +110,9 @@ members() {
   await 'the first goes on' OK ctl 2 put later write
   stop_member 1
   start_member 1 --force-new-cluster
+  await 'it is not forced beside the first' 'force-new-cluster is refused' log_of 1
+  for number in 1 2 3; do stop_member "$number"; done
+  start_member 1 --force-new-cluster
   await_ready 1
   expect 'a restored member can go on alone' nobody ctl 1 get owner
 }

@@ -256,7 +256,7 @@ class IdentityTest(MemberTest):
         self.assertIn('has been deleted while in use', member.log())
 
     def unpack_copies(self, name, numbers):
-        """Returns members that release 0.4.0 has started on copies of different ages. Their sockets are in `scratch`."""
+        """Returns members that 0.4.0 has started on copies of different ages. They use sockets in `scratch`."""
         with tarfile.open(TESTDATA / f'004e198-{name}.tar.xz') as archive:
             archive.extractall(self.scratch)
         cluster = ','.join(f'm{number}=unix://m{number}:1' for number in (1, 2, 3))
