@@ -46,8 +46,9 @@ absl::Status FrameWriter::RecordNewestSegment() {
   absl::Status saved = SaveNewestSegment(files_, options_.directory, salt_, current_segment());
   if (!saved.ok() && !absl::IsResourceExhausted(saved)) return saved;
   auto file = OpenNewestSegment(files_, options_.directory);
-  if (file.ok()) newest_ = *std::move(file);
-  return absl::IsNotFound(file.status()) ? absl::OkStatus() : file.status();
+  if (!file.ok()) return absl::IsNotFound(file.status()) ? absl::OkStatus() : file.status();
+  newest_ = *std::move(file);
+  return absl::OkStatus();
 }
 
 // Tells the pool which segment comes next. If the highest-numbered segment file found at recovery was preallocated
