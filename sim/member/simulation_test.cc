@@ -154,6 +154,13 @@ TEST(MemberSimulationTest, ARunEndsIfEveryDrawIsZero) {
   EXPECT_EQ(Text(Simulate(DrawScenario(1, {.stack = Stack::kMember, .servers = 3}), zeros)), "");
 }
 
+// In this run, a leader of etcd has overwritten entries from before the last file of its WAL.
+TEST(MemberSimulationTest, OverwrittenEntriesOfEtcdAreNoGap) {
+  constexpr uint64_t kSeed = 930948417338;
+  Choices choices = Choices::Seeded(kSeed);
+  EXPECT_EQ(Text(Simulate(DrawScenario(kSeed, {.stack = Stack::kMember, .revision = kScenarioRevision}), choices)), "");
+}
+
 TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
   struct Case {
     std::vector<Fault> faults;

@@ -37,8 +37,8 @@ absl::Status CheckNoneMissing(const EtcdReplay& replay, const EtcdLog& wal, uint
     before_last_file = std::max(before_last_file, std::max<uint64_t>(1, EtcdLog::FirstIndexOf(name).value_or(1)) - 1);
   }
   const uint64_t end = std::min(last_index, std::max(wal.highest_index(), before_last_file));
-  // The commit index is at least the database's index.
-  const uint64_t known = std::max(wal.commit_index(), before_last_file);
+  // The commit index is at least the database's index. Entries that were read and then overwritten are not missing.
+  const uint64_t known = std::max(wal.commit_index(), wal.highest_index() < before_last_file ? before_last_file : 0);
   if (known <= end) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(replay.wal_directory, ": the entries end at ", end,
                                           ", but the member had those up to ", known,
