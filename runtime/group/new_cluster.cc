@@ -87,11 +87,10 @@ absl::StatusOr<DataDirectory> OpenStaged(OfflineFiles& staged, Entropy& entropy,
   return data;
 }
 
-// Returns the term at which the new cluster continues from `term`. The second half of an epoch lets a state machine
-// tell this recovery from those of earlier releases, whose logs must keep their meaning (docs/formats.md).
+// Returns the term at which the new cluster continues from `term`.
 Term FirstTerm(Term term, const DataDirectoryOptions& options) {
   if (!options.epoch_wall_millis.has_value()) return term;
-  return FirstTermOfNextEpoch(term, *options.epoch_wall_millis) + kTermsPerEpoch / 2;
+  return RecoveryTerm(term, *options.epoch_wall_millis);
 }
 
 // A checkpoint (a snapshot made of copies of the state machine's files) contains its cluster's id, so it cannot be

@@ -22,6 +22,12 @@ TEST(EpochTest, NamesGrowAcrossRecoveriesWithAnyClock) {
   EXPECT_LT(NameOfEntry(1, term), uint64_t{1} << 63);
 }
 
+TEST(EpochTest, ARecoveryDiffersFromOneOfAnEarlierRelease) {
+  EXPECT_EQ(RecoveryTerm(5, kNowMillis), 1'800'000'000'500'000);
+  EXPECT_TRUE(FollowsRecoveryTerm(RecoveryTerm(5, kNowMillis)));
+  EXPECT_FALSE(FollowsRecoveryTerm(FirstTermOfNextEpoch(5, kNowMillis) + 3));
+}
+
 TEST(EpochTest, TwoRecoveriesFromOneStateDiffer) {
   EXPECT_EQ(NameOfEntry(17, FirstTermOfNextEpoch(5, kNowMillis)), 1'800'000'000'000'000'017);
   EXPECT_EQ(NameOfEntry(17, FirstTermOfNextEpoch(5, kNowMillis + 1000)), 1'800'000'001'000'000'017);

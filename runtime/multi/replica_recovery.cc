@@ -44,9 +44,9 @@ absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind
 }  // namespace
 
 // Clients follow the leader with the highest term, so they prefer the recovered group to former members that have
-// returned and elected a leader. Like a node, a group continues in the second half of the epoch (docs/formats.md).
+// returned and elected a leader.
 Term Replica::TermAfterRecovery(Term term) const {
-  return FirstTermOfNextEpoch(term, host_.environment.clock.ReadWallMillis()) + kTermsPerEpoch / 2;
+  return RecoveryTerm(term, host_.environment.clock.ReadWallMillis());
 }
 
 // ---- Taking a backup -----------------------------------------------------------------------------------
