@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/codec/hello.h"
+#include "runtime/node/hello_probe.h"
 #include "runtime/node/incarnation.h"
 
 namespace lockstep::runtime {
@@ -25,13 +25,19 @@ IdProbe::IdProbe(Scheduler& scheduler, Network& network, const GroupOptions& ask
   Connect();
 }
 
+IdProbe::~IdProbe() = default;
+
 void IdProbe::Connect() {
-  reader_ = FrameReader(kHelloFrameLimits);
-  connection_ = network_.Connect(address_, *this);
+  const auto take = [this](const absl::StatusOr<HelloReply>& reply) {
+    if (!reply.ok()) return Retry(reply.status());
+    const NodeId found = reply->source;
+    if (GivenIdOf(found) != given_) return Retry(absl::NotFoundError("that is node " + ToString(found)));
+    next_.Set(0, [this, found] { Finish(found); });
+  };
+  attempt_ = std::make_unique<HelloProbe>(network_, address_, asker_.cluster, asker_.id, take);
 }
 
 void IdProbe::Retry(const absl::Status& why) {
-  if (next_.is_set()) return;
   trouble_ = why;
   next_.Set(asker_.member_poll_micros / 2, [this] { Connect(); });
 }
@@ -39,23 +45,8 @@ void IdProbe::Retry(const absl::Status& why) {
 void IdProbe::Finish(absl::StatusOr<NodeId> result) {
   next_.Stop();
   deadline_.Stop();
-  connection_.reset();
+  attempt_.reset();
   std::exchange(done_, nullptr)(std::move(result));
-}
-
-void IdProbe::OnConnected() { connection_->Write({EncodeHello({.cluster = asker_.cluster, .source = asker_.id})}); }
-
-void IdProbe::OnBytes(size_t count) {
-  if (next_.is_set()) return;
-  reader_.Filled(count);
-  const auto frame = reader_.Next();
-  if (!frame.ok()) return Retry(frame.status());
-  if (!frame->has_value()) return;
-  const auto reply = DecodeHelloReply(**frame);
-  if (!reply.ok()) return Retry(reply.status());
-  const NodeId found = reply->source;
-  if (GivenIdOf(found) != given_) return Retry(absl::NotFoundError("that is node " + ToString(found)));
-  next_.Set(0, [this, found] { Finish(found); });
 }
 
 }  // namespace lockstep::runtime

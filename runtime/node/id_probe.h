@@ -1,25 +1,22 @@
 // IdProbe asks the node at an address which incarnation it has drawn.
-//
-// It sends a hello that is meant for nobody. Every release refuses that, and names itself in the refusal.
 #ifndef LOCKSTEP_RUNTIME_NODE_ID_PROBE_H_
 #define LOCKSTEP_RUNTIME_NODE_ID_PROBE_H_
 
-#include <cstddef>
 #include <functional>
 #include <memory>
-#include <span>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "runtime/clock.h"
-#include "runtime/codec/frame.h"
 #include "runtime/group/group_options.h"
 #include "runtime/network.h"
 
 namespace lockstep::runtime {
 
-class IdProbe final : private ConnectionHandler {
+class HelloProbe;
+
+class IdProbe {
  public:
   using Done = std::function<void(absl::StatusOr<NodeId>)>;
 
@@ -28,17 +25,12 @@ class IdProbe final : private ConnectionHandler {
   // Errors: Unavailable.
   IdProbe(Scheduler& scheduler, Network& network, const GroupOptions& asker, NodeId given, std::string address,
           Done done);
+  ~IdProbe();
 
  private:
   void Connect();
   void Retry(const absl::Status& why);
   void Finish(absl::StatusOr<NodeId> result);
-
-  void OnConnected() override;
-  std::span<char> SpaceForBytes() override { return reader_.Space(); }
-  void OnBytes(size_t count) override;
-  void OnProgress() override {}
-  void OnClosed(const absl::Status& why) override { Retry(why); }
 
   Network& network_;
   const GroupOptions& asker_;
@@ -46,8 +38,7 @@ class IdProbe final : private ConnectionHandler {
   const std::string address_;
   Done done_;
   absl::Status trouble_ = absl::UnavailableError("it has not answered");
-  FrameReader reader_{kHelloFrameLimits};
-  std::unique_ptr<Connection> connection_;
+  std::unique_ptr<HelloProbe> attempt_;
   Timer next_;  // This is set once the present attempt has ended.
   Timer deadline_;
 };
