@@ -63,6 +63,8 @@ absl::StatusOr<std::unique_ptr<RivalSearch>> RivalSearch::ForFormerLeader(Member
   for (const Url& url : settings.listen_peers) addresses.erase(url.address);
   if (addresses.empty()) return nullptr;
   auto search = std::make_unique<RivalSearch>(env.scheduler(), network, std::move(done));
+  search->page_ = std::make_unique<ForcedStartPage>(env);
+  if (absl::Status status = search->page_->Listen(network, settings); !status.ok()) return status;
   const int64_t timeout_micros = kFormerMemberTimeouts * settings.election_timeout_micros;
   const auto ask_for_leader = [self = search.get(), timeout_micros](const std::string& address, const MembersPage&) {
     self->Get(
@@ -78,12 +80,13 @@ absl::StatusOr<std::unique_ptr<RivalSearch>> RivalSearch::ForFormerLeader(Member
                                     "first stop all former members"));
         });
   };
+  // Of two forced starts whose searches overlap, the later one finds the other's page now.
+  search->FindForcedStarts(addresses, timeout_micros);
   // Members that start along with this one get the time to open their ports. Another cluster id proves nothing,
   // because each recovery of the former cluster has a new one.
-  search->timer_.Set(settings.election_timeout_micros,
-                     [self = search.get(), addresses, timeout_micros, ask_for_leader] {
-                       self->FindMembers(addresses, std::nullopt, timeout_micros, ask_for_leader);
-                     });
+  search->wait_.Set(settings.election_timeout_micros, [self = search.get(), addresses, timeout_micros, ask_for_leader] {
+    self->FindMembers(addresses, std::nullopt, timeout_micros, ask_for_leader);
+  });
   return search;
 }
 
@@ -109,7 +112,7 @@ std::unique_ptr<RivalSearch> RivalSearch::ForOriginal(Scheduler& scheduler, Netw
 }
 
 RivalSearch::RivalSearch(Scheduler& scheduler, Network& network, Done done)
-    : scheduler_(scheduler), network_(network), done_(std::move(done)), timer_(scheduler) {}
+    : scheduler_(scheduler), network_(network), done_(std::move(done)), wait_(scheduler), timer_(scheduler) {}
 
 void RivalSearch::FindMembers(const std::set<std::string>& addresses, std::optional<uint64_t> cluster,
                               int64_t timeout_micros, const TakePage& take) {
@@ -121,11 +124,22 @@ void RivalSearch::FindMembers(const std::set<std::string>& addresses, std::optio
   }
 }
 
+void RivalSearch::FindForcedStarts(const std::set<std::string>& addresses, int64_t timeout_micros) {
+  for (const std::string& address : addresses) {
+    Get(address, ForcedStartPage::kPath, timeout_micros, [this, address](const absl::StatusOr<std::string>& text) {
+      if (!text.ok() || !ForcedStartPage::IsPage(*text) || *text == page_->text()) return;
+      Refuse(absl::StrCat("--force-new-cluster is refused, because the former member at ", address,
+                          " is starting with that flag too, and two clusters would accept writes. No file has been "
+                          "changed. Give the flag to only one member"));
+    });
+  }
+}
+
 void RivalSearch::Get(const std::string& address, const std::string& path, int64_t timeout_micros, TakeText take) {
   ++open_requests_;
   const auto end = [this, take = std::move(take)](const absl::StatusOr<std::string>& text) {
     take(text);
-    if (--open_requests_ == 0) Finish(absl::OkStatus());
+    if (--open_requests_ == 0 && !wait_.is_set()) Finish(absl::OkStatus());
   };
   requests_.push_back(std::make_unique<HttpGet>(scheduler_, network_, address, path, timeout_micros, end));
 }

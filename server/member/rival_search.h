@@ -1,5 +1,5 @@
 // RivalSearch keeps a start from making a member or a cluster run twice. It asks for pages on peer URLs before this
-// member listens, and changes no file. An address at which nothing answers proves nothing, and lets the start go on.
+// member runs, and changes no file. An address at which nothing answers proves nothing, and lets the start go on.
 #ifndef LOCKSTEP_SERVER_MEMBER_RIVAL_SEARCH_H_
 #define LOCKSTEP_SERVER_MEMBER_RIVAL_SEARCH_H_
 
@@ -18,6 +18,7 @@
 #include "runtime/network.h"
 #include "server/http/http_get.h"
 #include "server/member/environment.h"
+#include "server/member/forced_start_page.h"
 #include "server/member/member_file.h"
 #include "server/member/members_page.h"
 #include "server/member/settings.h"
@@ -31,8 +32,8 @@ class RivalSearch {
 
   // The first two arguments of these functions must outlive the result. It is null if there is nobody to ask.
 
-  // Fails if --force-new-cluster would take effect, and a member at a former member's URL knows a leader. Further
-  // errors: those of reading the data directory.
+  // Fails if --force-new-cluster would take effect, and a member at a former member's URL knows a leader, or is being
+  // forced too. Further errors: those of reading the data directory, and of listening on the peer URLs.
   static absl::StatusOr<std::unique_ptr<RivalSearch>> ForFormerLeader(MemberEnvironment& env, Network& network,
                                                                       const Settings& settings, Done done);
   // Fails if the member of `record` already runs at one of its registered peer URLs. A copy of a cluster's only member
@@ -49,6 +50,7 @@ class RivalSearch {
   // Calls `take` for each of `addresses` at which a member of `cluster` answers, or without one, any member.
   void FindMembers(const std::set<std::string>& addresses, std::optional<uint64_t> cluster, int64_t timeout_micros,
                    const TakePage& take);
+  void FindForcedStarts(const std::set<std::string>& addresses, int64_t timeout_micros);
   // The search succeeds when the last request has ended.
   void Get(const std::string& address, const std::string& path, int64_t timeout_micros, TakeText take);
   void Refuse(const std::string& why);
@@ -57,9 +59,11 @@ class RivalSearch {
   Scheduler& scheduler_;
   Network& network_;
   Done done_;
+  std::unique_ptr<ForcedStartPage> page_;  // Only ForFormerLeader sets it.
   std::vector<std::unique_ptr<HttpGet>> requests_;
   size_t open_requests_ = 0;
-  Timer timer_;
+  Timer wait_;   // While it is set, more requests will follow.
+  Timer timer_;  // Calls `done_`.
 };
 
 }  // namespace lockstep::runtime

@@ -155,6 +155,19 @@ class IdentityTest(MemberTest):
         self.assertFalse(members[1].try_start())
         self.assertIn('still has a leader', members[1].log())
 
+    def test_of_members_that_are_forced_together_at_most_one_starts(self):
+        members = [self.member('memory', number, [1, 2, 3]) for number in (1, 2, 3)]
+        self.start_all(members).fill(5)
+        for member in members:
+            self.assertEqual(member.count(), 5)
+        for member in members:
+            member.kill()
+            member.flags = ['--force-new-cluster', '--election-timeout=3000']
+        for member in members:
+            member.launch()
+        wait_for(lambda: sum(member.is_running() for member in members) <= 1, 'all but one to be refused')
+        self.assertTrue(any('is starting with that flag too' in member.log() for member in members))
+
     def test_a_sole_founder_that_lost_its_disk_stops(self):
         founder = self.member('memory', flags=['--election-timeout=1000']).start()
         founder.fill(5)
