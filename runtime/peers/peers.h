@@ -137,6 +137,8 @@ class Peers final : public GroupTransport {
   // needed.
   absl::Status trouble(NodeId peer) const override;
   std::map<NodeId, PeerTraffic> traffic() const override;
+  // Returns the announced address of each caller that is not believed, and announces another one than AddressOf.
+  std::multimap<NodeId, std::string> CallersFromElsewhere() const;
 
   // Returns the application version of a peer that has a believed connection to this node, and nothing otherwise.
   std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const override;

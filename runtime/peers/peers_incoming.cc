@@ -97,9 +97,7 @@ void Peers::Incoming::Disbelieve() {
       "node ", ToString(hello_->source), " is registered at ", peer.address, ", ", found, ", so the caller at ",
       hello_->address,
       " takes no part. Stop it if it is a copy. If the member has moved, run 'etcdctl member update'; a program passes "
-      "the new address to AddMember, or in `addresses`. If this node has missed that update, start a member that has "
-      "it "
-      "and has not moved, or move the caller back");
+      "the new address to AddMember, or in `addresses`");
   Write(EncodeHelloReply({0, reason, peers_.options_.self}));
   peers_.Drop(this, absl::PermissionDeniedError(reason));
 }
@@ -263,6 +261,17 @@ void Peers::Drop(Incoming* incoming, const absl::Status& why) {
                                                          : std::string("a connection without a hello");
   Trouble(whom, why);
   incoming->Retire();
+}
+
+std::multimap<NodeId, std::string> Peers::CallersFromElsewhere() const {
+  std::multimap<NodeId, std::string> callers;
+  for (const auto& [number, incoming] : incoming_) {
+    if (!incoming->is_established() || incoming->is_believed()) continue;
+    const Hello& hello = *incoming->hello();
+    if (!hello.address.empty() && hello.address != AddressOf(hello.source))
+      callers.emplace(hello.source, hello.address);
+  }
+  return callers;
 }
 
 std::optional<uint32_t> Peers::ApplicationVersionOf(NodeId peer) const {

@@ -66,6 +66,7 @@ void MemberAddresses::Check() {
 void MemberAddresses::OnMembersChanged() {
   tried_addresses_.clear();
   reported_.clear();
+  moved_.clear();
   Update();
 }
 
@@ -155,11 +156,11 @@ void MemberAddresses::TryOtherAddresses() {
 }
 
 // A mistyped `member update` could otherwise take away the majority that its correction needs. The address that a
-// member announces is never tried, because it may be that of a copy.
+// member merely announces is never tried, because it may be that of a copy.
 void MemberAddresses::TryNextAddress(NodeId member, const std::string& first) {
   const std::string failing = node_.peers().AddressOf(member);
   RememberIfReached(member);
-  std::set<std::string> addresses = {first, failing, reached_[member]};
+  std::set<std::string> addresses = {first, failing, reached_[member], moved_[member]};
   if (const auto listed = book_.table().find(MemberOf(member)); listed != book_.table().end()) {
     addresses.merge(AddressesOf({listed->second.peerurls().begin(), listed->second.peerurls().end()}));
   }

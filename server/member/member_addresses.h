@@ -36,6 +36,8 @@ class MemberAddresses {
   absl::Status Store();
   // Takes the addresses that this member lacks from another member's page.
   void Learn(const MembersPage& page);
+  // Tries `address` too while `member` does not answer. A process there is that member, and is registered there.
+  void LearnMove(NodeId member, const std::string& address) { moved_[member] = address; }
 
  private:
   void Update();
@@ -58,6 +60,7 @@ class MemberAddresses {
   std::map<NodeId, std::string> reached_;  // Each member has last answered at this address.
   // The last page has listed these addresses. They are newer than the table if this member has missed an update.
   std::map<NodeId, std::set<std::string>> reported_;
+  std::map<NodeId, std::string> moved_;  // See LearnMove.
   Timer timer_;
 };
 

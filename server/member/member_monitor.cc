@@ -1,5 +1,6 @@
 #include "server/member/member_monitor.h"
 
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -73,6 +74,21 @@ void MemberMonitor::Begin() {
   if (services_.figures().has_leader) return;
   peers_.LogUnreachableVoters(node_.state().log.configuration().configuration, book_.record().self);
   if (members_request_ == nullptr) AskWhetherMember(0);
+  if (move_request_ == nullptr) AskWhetherMoved();
+}
+
+void MemberMonitor::AskWhetherMoved() {
+  const auto callers = node_.peers().CallersFromElsewhere();
+  if (callers.empty()) return;
+  const auto [member, address] = *std::next(callers.begin(), static_cast<ptrdiff_t>(callers_asked_++ % callers.size()));
+  const auto done = [this, member, address](const absl::StatusOr<std::string>& text) {
+    env_.scheduler().RunAfter(0, lifetime_.Guard([this] { move_request_.reset(); }));
+    const auto page = text.ok() ? DecodeMembersPage(*text) : text.status();
+    if (page.ok() && page->cluster_id == book_.record().cluster_id && page->registered_address == address) {
+      addresses_.LearnMove(member, address);
+    }
+  };
+  move_request_ = std::make_unique<HttpGet>(env_.scheduler(), network_, address, "/members", kAskEveryMicros, done);
 }
 
 void MemberMonitor::AskWhetherMember(size_t failures) {

@@ -47,6 +47,8 @@ class MemberMonitor {
   void LeaveWhenRemoved();
   // Asks the next member for its page, unless `failures` says that each has just failed to answer.
   void AskWhetherMember(size_t failures);
+  // Asks one of the callers that the node does not believe whether it has moved by an update that this member missed.
+  void AskWhetherMoved();
   void OnPage(const absl::StatusOr<MembersPage>& page);
 
   MemberEnvironment& env_;
@@ -63,6 +65,8 @@ class MemberMonitor {
   bool is_removal_reported_ = false;  // The flag is set once this member believes a page that shows its removal.
   std::unique_ptr<HttpGet> members_request_;
   size_t members_asked_ = 0;
+  std::unique_ptr<HttpGet> move_request_;
+  size_t callers_asked_ = 0;
   Timer ask_timer_;
   Timer confirmation_timer_;
   Timer leave_timer_;

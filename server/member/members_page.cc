@@ -29,9 +29,11 @@ std::string EncodeMembersPage(const MembersPage& page) {
                        {"clientURLs", member.client_urls},
                        {"isLearner", member.is_learner}});
   }
-  return Json{{"cluster_id", std::to_string(page.cluster_id)}, {"members", members}, {"last_number", page.last_number}}
-             .dump() +
-         "\n";
+  const Json json = {{"cluster_id", std::to_string(page.cluster_id)},
+                     {"members", members},
+                     {"last_number", page.last_number},
+                     {"registered_address", page.registered_address}};
+  return json.dump() + "\n";
 }
 
 absl::StatusOr<MembersPage> DecodeMembersPage(const std::string& text) {
@@ -40,6 +42,7 @@ absl::StatusOr<MembersPage> DecodeMembersPage(const std::string& text) {
     MembersPage page;
     page.cluster_id = std::stoull(json.at("cluster_id").get<std::string>());
     page.last_number = json.value("last_number", uint32_t{0});
+    page.registered_address = json.value("registered_address", "");
     for (const Json& entry : json.at("members")) {
       page.members.push_back({.id = std::stoull(entry.at("id").get<std::string>()),
                               .name = entry.at("name").get<std::string>(),

@@ -26,6 +26,9 @@ struct MembersPage {
   std::vector<ListedMember> members;
   // The highest number that the table has ever given to a member. It is zero on the page of an earlier release.
   uint32_t last_number = 0;
+  // The answering member's data directory registers it at this address. After `member update`, that is the new one; a
+  // copy of a member has the original's. It is empty on the page of an earlier release.
+  std::string registered_address;
 
   friend bool operator==(const MembersPage&, const MembersPage&) = default;
 };

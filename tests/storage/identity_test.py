@@ -128,6 +128,20 @@ class IdentityTest(MemberTest):
                  'the transfer of leadership')
         absent.start()
 
+    def test_a_member_that_has_missed_a_move_forms_a_majority_with_the_moved_one(self):
+        members = [self.member('memory', number, [1, 2, 3]) for number in (1, 2, 3)]
+        self.start_all(members)
+        first, absent, moved = members
+        update = {'ID': moved.id(), 'peerURLs': [peer_url(4)]}
+        absent.stop()
+        wait_for(lambda: 'header' in moved.call('cluster/member/update', **update), 'member update')
+        wait_for(lambda: 'header' in moved.put('after', 'the update'), 'a write')
+        first.kill()
+        moved.stop()
+        moved.peer_url = peer_url(4)
+        self.start_all([absent, moved])
+        self.assertEqual(absent.contents(), {'after': b'the update'})
+
     def test_a_forced_start_is_refused_while_the_others_have_a_leader(self):
         members = [self.member('disk', number, [1, 2, 3]) for number in (1, 2, 3)]
         forced = self.start_all(members)

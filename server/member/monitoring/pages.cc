@@ -40,6 +40,8 @@ void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& 
   if (request.path == "/members") {
     MembersPage page = book_.ListKnownMembers(node_.state());
     KeepRequesterIfNeeded(node_.state(), request.query, page);
+    const MemberRecord& record = book_.record();
+    if (record.addresses.contains(record.self)) page.registered_address = record.addresses.at(record.self);
     return done({.content_type = "application/json", .body = EncodeMembersPage(page)});
   }
   if (request.path.starts_with("/recording")) return ServeRecording(request, reply);
