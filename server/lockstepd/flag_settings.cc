@@ -34,6 +34,20 @@ absl::StatusOr<std::vector<Url>> ReadUrls(const FlagValues& flags, const std::st
   return urls;
 }
 
+// An address bar shows an origin with a final slash, but a browser sends it without one.
+absl::Status ReadOrigins(const FlagValues& flags, Settings& settings) {
+  for (std::string origin : flags.List("cors")) {
+    if (origin.ends_with('/')) origin.pop_back();
+    if (const size_t scheme = origin.find("://");
+        scheme != origin.npos && origin.find('/', scheme + 3) != origin.npos) {
+      return Refuse("cors",
+                    absl::StrCat("'", origin, "' has a path, but a browser names only the site: remove the path"));
+    }
+    settings.origins.push_back(std::move(origin));
+  }
+  return absl::OkStatus();
+}
+
 TlsSettings ReadTls(const FlagValues& flags, const std::string& prefix) {
   TlsSettings tls;
   tls.files = {.certificate = flags.Text(prefix + "cert-file"),
@@ -275,7 +289,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   settings.certificate_years =
       static_cast<int>(std::clamp<uint64_t>(flags.Number("self-signed-cert-validity"), 1, 100));
   settings.hosts = flags.List("host-whitelist");
-  settings.origins = flags.List("cors");
+  if (absl::Status status = ReadOrigins(flags, settings); !status.ok()) return status;
   settings.heartbeat_micros = static_cast<int64_t>(flags.Number("heartbeat-interval")) * 1000;
   settings.election_timeout_micros = static_cast<int64_t>(flags.Number("election-timeout")) * 1000;
   settings.names_election_timeout = flags.IsSaid("election-timeout");

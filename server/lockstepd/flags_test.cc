@@ -215,6 +215,13 @@ TEST(FlagsTest, WhatIsWrongIsSaidClearly) {
   EXPECT_EQ(Refusal({}), "");
 }
 
+TEST(FlagsTest, AnOriginMayEndWithASlashButHasNoPath) {
+  const Settings settings = MakeSettings(ReadFlags({"--cors=https://a.example/,http://b:81"}, Nothing).value()).value();
+  EXPECT_EQ(settings.origins, (std::vector<std::string>{"https://a.example", "http://b:81"}));
+  EXPECT_EQ(Refusal({"--cors=https://a.example/ui"}),
+            "--cors: 'https://a.example/ui' has a path, but a browser names only the site: remove the path");
+}
+
 TEST(FlagsTest, EitherTimeoutMayBeGivenAlone) {
   const auto millis = [](const std::vector<std::string>& arguments) {
     const Settings settings = MakeSettings(ReadFlags(arguments, Nothing).value()).value();
