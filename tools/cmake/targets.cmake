@@ -317,7 +317,7 @@ lockstep_library(lockstep.server.store.store
     lockstep.kvsm.memory.memory lockstep.runtime.machine.machine lockstep.runtime.runtime)
 lockstep_library(lockstep.server.etcd.service.keys
   DIRECTORY server/etcd/service
-  SOURCES keys.cc
+  SOURCES keys.cc plain_store.cc
   PARTS 1
   LINKS absl::statusor lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm lockstep.runtime.machine.machine
     lockstep.server.store.store)
@@ -484,9 +484,9 @@ lockstep_library(lockstep.server.zookeeper.files.files
 lockstep_library(lockstep.server.member.member
   DIRECTORY server/member
   SOURCES auth_token.cc auto_compaction.cc client_servers.cc corrupt_leader.cc daemon.cc forced_revision.cc
-    former_sessions.cc full_disk_batch.cc inspection.cc introduction.cc join.cc keys_on_disk.cc member_addresses.cc
-    member_book.cc member_data.cc member_file.cc member_file_writer.cc member_monitor.cc member_server.cc
-    member_stamps.cc members_page.cc monitoring/bootstrap_monitor.cc monitoring/call_monitor.cc
+    forced_start_page.cc former_sessions.cc full_disk_batch.cc inspection.cc introduction.cc join.cc keys_on_disk.cc
+    member_addresses.cc member_book.cc member_data.cc member_file.cc member_file_writer.cc member_monitor.cc
+    member_server.cc member_stamps.cc members_page.cc monitoring/bootstrap_monitor.cc monitoring/call_monitor.cc
     monitoring/certificate_monitor.cc monitoring/health_pages.cc monitoring/latency_monitor.cc
     monitoring/memory_monitor.cc monitoring/metrics_page.cc monitoring/node_monitor.cc monitoring/pages.cc
     monitoring/service_monitor.cc monitoring/vitals.cc networks.cc publication.cc recovery_plan.cc refusals.cc
@@ -892,14 +892,15 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
     server/etcd/service/parsed_request.cc server/etcd/service/parsed_request.h server/etcd/service/passwords.cc
-    server/etcd/service/passwords.h server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h
-    server/etcd/service/quota.cc server/etcd/service/quota.h server/etcd/service/quota_keeper.cc
-    server/etcd/service/quota_keeper.h server/etcd/service/range_index.h server/etcd/service/range_stream.cc
-    server/etcd/service/range_stream.h server/etcd/service/request_checks.cc server/etcd/service/request_checks.h
-    server/etcd/service/reservation_line.cc server/etcd/service/reservation_line.h
-    server/etcd/service/response_budget.cc server/etcd/service/response_budget.h server/etcd/service/service_call.cc
-    server/etcd/service/service_call.h server/etcd/service/service_observer.h server/etcd/service/services.cc
-    server/etcd/service/services.h server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
+    server/etcd/service/passwords.h server/etcd/service/plain_store.cc server/etcd/service/prefetcher.cc
+    server/etcd/service/prefetcher.h server/etcd/service/quota.cc server/etcd/service/quota.h
+    server/etcd/service/quota_keeper.cc server/etcd/service/quota_keeper.h server/etcd/service/range_index.h
+    server/etcd/service/range_stream.cc server/etcd/service/range_stream.h server/etcd/service/request_checks.cc
+    server/etcd/service/request_checks.h server/etcd/service/reservation_line.cc
+    server/etcd/service/reservation_line.h server/etcd/service/response_budget.cc
+    server/etcd/service/response_budget.h server/etcd/service/service_call.cc server/etcd/service/service_call.h
+    server/etcd/service/service_observer.h server/etcd/service/services.cc server/etcd/service/services.h
+    server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
     server/etcd/service/snapshot_stream.cc server/etcd/service/snapshot_stream.h server/etcd/service/submitter.cc
     server/etcd/service/submitter.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h
     server/etcd/service/watch_service.cc server/etcd/service/watch_service.h server/http/body_reservation.h
@@ -921,10 +922,11 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/auto_compaction.cc server/member/auto_compaction.h server/member/client_servers.cc
     server/member/client_servers.h server/member/corrupt_leader.cc server/member/corrupt_leader.h
     server/member/daemon.cc server/member/daemon.h server/member/environment.h server/member/forced_revision.cc
-    server/member/forced_revision.h server/member/former_sessions.cc server/member/former_sessions.h
-    server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/inspection.cc
-    server/member/inspection.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
-    server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_addresses.cc
+    server/member/forced_revision.h server/member/forced_start_page.cc server/member/forced_start_page.h
+    server/member/former_sessions.cc server/member/former_sessions.h server/member/full_disk_batch.cc
+    server/member/full_disk_batch.h server/member/inspection.cc server/member/inspection.h
+    server/member/introduction.cc server/member/introduction.h server/member/join.cc server/member/join.h
+    server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_addresses.cc
     server/member/member_addresses.h server/member/member_book.cc server/member/member_book.h
     server/member/member_data.cc server/member/member_data.h server/member/member_file.cc server/member/member_file.h
     server/member/member_file_writer.cc server/member/member_file_writer.h server/member/member_monitor.cc
