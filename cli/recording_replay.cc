@@ -242,9 +242,11 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
   }
   if (!scenario.empty()) {
     const int64_t micros = window.at.empty() ? finder.micros() : *when;
-    const absl::Status written = WriteScenario(paths, micros, window.seconds, scenario);
-    if (!written.ok()) return fail(absl::Status(written.code(), "no scenario file: " + std::string(written.message())));
-    std::fprintf(json ? stderr : stdout, "Scenario: %s\n", scenario.c_str());
+    const absl::StatusOr<std::string> purpose = WriteScenario(paths, micros, window.seconds, scenario);
+    if (!purpose.ok()) {
+      return fail(absl::Status(purpose.status().code(), "no scenario file: " + std::string(purpose.status().message())));
+    }
+    std::fprintf(json ? stderr : stdout, "Scenario: %s\n%s\n", scenario.c_str(), purpose->c_str());
   }
   if (totals.findings > 0) return kViolation;
   if (totals.differences > 0) return kDiffers;

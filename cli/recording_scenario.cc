@@ -37,6 +37,7 @@ class WindowCollector final : public sim::IncidentObserver {
   }
   void OnDifference(size_t member, const sim::Difference& difference) override {
     story_.OnDifference(member, difference);
+    schedules.OnDifference(member, difference);
   }
   void OnFinding(const sim::Finding& finding) override {
     story_.OnFinding(finding);
@@ -49,12 +50,13 @@ class WindowCollector final : public sim::IncidentObserver {
   sim::Story story_;
 };
 
-std::vector<std::string> CommentOf(const sim::Schedule& schedule, size_t members,
+std::vector<std::string> CommentOf(const sim::Schedules::Written& written, size_t members,
                                    const std::vector<sim::StoryLine>& lines, const sim::MemberNames& names) {
+  const sim::Schedule& schedule = written.schedule;
   std::vector<std::string> comment = {absl::StrCat(
       "What ", members, members == 1 ? " member" : " members", " recorded from ", sim::TimeText(schedule.from_micros()),
       " UTC on, for ", sim::DurationText(schedule.until_micros() - schedule.from_micros()), ".")};
-  if (!schedule.broken().empty()) comment.push_back(absl::StrCat("It breaks ", schedule.broken(), "."));
+  comment.push_back(written.purpose);
   comment.emplace_back();
   size_t shown = 0;
   for (const sim::StoryLine& line : lines) {
@@ -69,8 +71,8 @@ std::vector<std::string> CommentOf(const sim::Schedule& schedule, size_t members
 
 }  // namespace
 
-absl::Status WriteScenario(const std::vector<std::string>& paths, int64_t micros, double seconds,
-                           const std::string& file) {
+absl::StatusOr<std::string> WriteScenario(const std::vector<std::string>& paths, int64_t micros, double seconds,
+                                          const std::string& file) {
   auto incident = sim::Incident::Open(paths);
   if (!incident.ok()) return incident.status();
   WindowCollector collector(*incident, micros, static_cast<int64_t>(seconds * 1e6));
@@ -82,13 +84,13 @@ absl::Status WriteScenario(const std::vector<std::string>& paths, int64_t micros
   if (!written.ok()) return written.status();
   sim::Script& script = written->script;
   std::vector<std::string> comment =
-      CommentOf(written->schedule, paths.size(), collector.lines, incident->background().survey.names);
+      CommentOf(*written, paths.size(), collector.lines, incident->background().survey.names);
   script.comment.insert(script.comment.begin(), comment.begin(), comment.end());
   std::ofstream out(file);
   out << sim::ToString(script);
   out.close();
   if (!out) return absl::UnavailableError(absl::StrCat(file, ": cannot be written"));
-  return absl::OkStatus();
+  return written->purpose;
 }
 
 }  // namespace lockstep::cli

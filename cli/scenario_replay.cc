@@ -1,8 +1,10 @@
 #include "cli/scenario_replay.h"
 
 #include <cstdio>
+#include <set>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_join.h"
 #include "sim/recording/play_record.h"
 #include "sim/script/script.h"
 #include "traces/text.h"
@@ -14,6 +16,16 @@ namespace {
 int FailScenario(const absl::Status& status) {
   std::fprintf(stderr, "replay: %s\n", std::string(status.message()).c_str());
   return 2;
+}
+
+// Returns the numbers of the lines that a lenient file has skipped.
+std::set<int> SkippedLines(const sim::Script& script, const sim::PlayResult& result) {
+  std::set<int> lines;
+  for (const sim::Directive& directive : script.directives) {
+    if (!sim::IsExpectation(directive)) lines.insert(directive.line);
+  }
+  for (const sim::Directive& directive : result.taken) lines.erase(directive.line);
+  return lines;
 }
 
 }  // namespace
@@ -56,6 +68,9 @@ int ReplayScenario(const std::string& path, const PrintOptions& options, bool wh
   if (!result->status.ok()) {
     std::fprintf(words, "%sNOT SO%s %s\n", palette.red, palette.reset, std::string(result->status.message()).c_str());
     return 1;
+  }
+  if (const std::set<int> skipped = SkippedLines(*script, *result); !skipped.empty()) {
+    std::fprintf(words, "Lines that were impossible, and skipped: %s\n", absl::StrJoin(skipped, ", ").c_str());
   }
   const std::string unchecked = UncheckedPart(*script);
   std::fprintf(words, "%sAs expected%s: %llu steps, %s.\n", palette.green, palette.reset,

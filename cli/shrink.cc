@@ -114,8 +114,8 @@ std::optional<sim::ShrunkLines> LinesOf(const sim::FailingRun& run, const sim::S
 }
 
 absl::Status WriteScenario(sim::ShrunkLines& lines, const std::string& source, const std::string& path) {
-  lines.script.comment = {absl::StrCat("Breaks ", lines.violation.property, ". Shrunk from ", source, "."), "",
-                          lines.violation.evidence};
+  lines.script.comment = {absl::StrCat("Breaks ", lines.violation.property, ". Shrunk from ", source, "."),
+                          sim::kRegressionTestComment, "", lines.violation.evidence};
   std::ofstream file(path);
   file << sim::ToString(lines.script);
   file.close();

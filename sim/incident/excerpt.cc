@@ -1,6 +1,7 @@
 #include "sim/incident/excerpt.h"
 
 #include <algorithm>
+#include <ranges>
 #include <string>
 #include <tuple>
 #include <type_traits>
@@ -17,6 +18,8 @@ constexpr int64_t kLeadInMicros = 60'000'000;
 constexpr int64_t kBeginEveryMicros = 200'000;
 // The first client requests are kept although no election depends on them, because a violation may.
 constexpr uint64_t kRequestsKept = 100;
+// This many events before a violation keep all of their indexes.
+constexpr size_t kLatestCues = 32;
 
 bool IsRecordedAfter(const Happened& happened) {
   const RecordedEventKind next = happened.next->kind;
@@ -183,6 +186,18 @@ void Excerpt::KeepIndexes(const Happened& happened) {
     const auto* append = std::get_if<effect::AppendLog>(&effect);
     for (size_t i = 0; append != nullptr && i < append->entries.size(); ++i) {
       if (append->entries[i].kind != EntryKind::kCommand) kept_.insert(append->first + i);
+    }
+  }
+}
+
+void Excerpt::KeepLatestIndexes() {
+  for (const Cue& cue : cues_ | std::views::reverse | std::views::take(kLatestCues)) {
+    kept_.insert({cue.standing.last.index, cue.standing.commit_index, cue.standing.durable_index});
+    if (!cue.message.has_value()) continue;
+    if (const auto* append = std::get_if<AppendEntries>(&cue.message->body)) {
+      kept_.insert({append->previous.index, append->last_index(), append->commit_index});
+    } else if (const auto* reply = std::get_if<AppendEntriesReply>(&cue.message->body)) {
+      kept_.insert(reply->match_index);
     }
   }
 }

@@ -70,6 +70,8 @@ class Excerpt {
 
   // Takes the incident's next event.
   void Take(const Happened& happened);
+  // Keeps every log index that the latest events name, so that a violation among them finds the logs as they were.
+  void KeepLatestIndexes();
 
   bool has_begun() const { return has_begun_; }
   int64_t from_micros() const { return has_begun_ ? begun_micros_ : from_micros_; }

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "sim/invariant.h"
 #include "sim/script/setup.h"
 #include "sim/script/stage.h"
 
@@ -76,7 +77,7 @@ class Reenactment {
     // The shrinker expects this line first, and removes it if no write has to wait.
     Do(ScenarioLine(Verb::kDisk, 0, 0, "manual"));
     Open();
-    while (next_cue_ < cast_.cues.size()) Follow(cast_.cues[next_cue_++]);
+    while (next_cue_ < cast_.cues.size() && !HasFailed()) Follow(cast_.cues[next_cue_++]);
     return std::move(lines_);
   }
 
@@ -89,12 +90,20 @@ class Reenactment {
     return position.index == 0 || state(node).log.Matches(position);
   }
 
+  bool HasFailed() const { return has_aborted_ || stage_.violation().has_value(); }
+
   // Runs the line, and adds it to the scenario. Returns false if it is impossible.
   bool Do(const Directive& line) {
-    if (stage_.violation().has_value()) return false;
-    absl::StatusOr<Directive> done = stage_.Do(line);
-    if (!done.ok()) return false;
-    lines_.push_back(*std::move(done));
+    if (HasFailed()) return false;
+    try {
+      const InvariantScope scope;
+      absl::StatusOr<Directive> done = stage_.Do(line);
+      if (!done.ok()) return false;
+      lines_.push_back(*std::move(done));
+    } catch (const InvariantError&) {
+      lines_.push_back(line);
+      has_aborted_ = true;
+    }
     return true;
   }
   bool Do(Verb verb, uint32_t node) { return Do(ScenarioLine(verb, node)); }
@@ -413,6 +422,7 @@ class Reenactment {
   size_t next_cue_ = 0;
   std::vector<Directive> lines_;
   uint64_t values_ = 0;
+  bool has_aborted_ = false;  // The last line has failed an assertion.
 };
 
 }  // namespace

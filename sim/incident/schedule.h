@@ -1,11 +1,12 @@
-// Schedule converts an interval of an incident into a scenario file, which can serve as a regression test.
+// Schedule converts an interval of an incident into a scenario file.
 //
-// Excerpt collects the members' events, Reenact turns them into lines, and those are minimized. The minimized file
-// must still violate the same property. If none was violated, it must have the same milestones in the same order:
-// leaders with their terms, restarts, and membership changes.
-//
-// The file is an approximation. It has few commands, and reconstructs unrecorded events such as the last second before
-// a crash. So it is run in the simulator first, and is not produced if the outcome differs.
+// Excerpt collects the members' events, Reenact turns them into lines, and those are minimized. The file is an
+// approximation. It has few commands, and reconstructs unrecorded events such as the last second before a crash. So it
+// is run in the simulator first, and is not produced if the outcome differs:
+//  - The file of an interval with a violation is a regression test. It must violate a property by a bug of this
+//    program's core, and it expects no outcome, so that it passes with the fix.
+//  - Any other file must have the same milestones in the same order: leaders with their terms, restarts, and membership
+//    changes. It expects these leaders. It is no regression test, because the recorded code passes it.
 #ifndef LOCKSTEP_SIM_INCIDENT_SCHEDULE_H_
 #define LOCKSTEP_SIM_INCIDENT_SCHEDULE_H_
 
@@ -60,27 +61,27 @@ class Schedule final : public IncidentObserver {
   void OnFinding(const Finding& finding) override;
 
   // Returns the scenario, minimized within the budget of `options`. Call it after Incident::Run. Returns NotFound if
-  // the interval has no events. Returns FailedPrecondition, with both outcomes in the message, if the scenario's
-  // outcome in the simulator differs from the recorded one.
+  // the interval has no events. Returns FailedPrecondition if the scenario's outcome in the simulator differs from the
+  // recorded one.
   absl::StatusOr<Script> Write(const ShrinkOptions& options);
-  // finding() returns the first violation found in the recordings. broken() returns the name of the property that
-  // the exported scenario violates when the simulator runs it.
+  // finding() returns the first violation that the recordings have in the interval. broken() returns the name of the
+  // property that the exported scenario violates when the simulator runs it.
   const std::optional<Finding>& finding() const { return finding_; }
   const std::string& broken() const { return broken_; }
   // Returns the time at which the scenario begins, which is a calm moment near the start of the interval.
   int64_t from_micros() const { return excerpt_.from_micros(); }
   int64_t until_micros() const { return until_micros_; }
+  bool Covers(int64_t micros) const { return micros >= from_micros_ && micros <= until_micros_; }
 
  private:
-  bool PlaysAsWanted(const PlayResult& result, const Milestones& milestones) const;
-  Script WithExpectations(const Script& script) const;
+  absl::StatusOr<Script> ShrinkToViolation(const Script& script, const ShrinkOptions& options);
 
   const int64_t from_micros_;
   const int64_t until_micros_;
   Excerpt excerpt_;
-  bool is_over_ = false;           // Becomes true once the step that violates a property is in the excerpt.
-  std::vector<Milestone> wanted_;  // Holds the milestones that the minimized scenario must keep.
   std::optional<Finding> finding_;
+  uint64_t findings_ = 0;
+  bool is_violating_ = false;  // The next event violates a property.
   std::string broken_;
 };
 
@@ -92,17 +93,24 @@ class Schedules final : public IncidentObserver {
   Schedules(const Incident& incident, int64_t micros, int64_t length_micros);
 
   void OnMoment(const Happened& happened) override;
+  void OnDifference(size_t member, const Difference& difference) override;
   void OnFinding(const Finding& finding) override;
 
   struct Written {
     Script script;
     const Schedule& schedule;
+    std::string purpose;  // Says, in lines for the user, whether the file is a regression test.
   };
-  // Returns the scenario of the longest time interval whose outcome the simulator reproduces. If there is none,
-  // returns the error of Schedule::Write for the full interval.
+  // Returns the scenario of the longest time interval whose outcome the simulator reproduces. If the full interval has
+  // a violation, so has the scenario. Errors: those of Schedule::Write for the full interval; FailedPrecondition, with
+  // what to do instead, if no violation is reproduced, or if the replay differs from the recording in the interval.
   absl::StatusOr<Written> Write(const ShrinkOptions& options);
 
  private:
+  std::string PurposeOf(const Schedule& schedule) const;
+
+  std::optional<int64_t> violation_micros_;   // Holds the time of the first violation, in the interval or not.
+  std::optional<int64_t> difference_micros_;  // Holds the time of the first difference in the interval.
   // Each Schedule covers one time interval of the incident. They are ordered from longest to shortest.
   std::vector<std::unique_ptr<Schedule>> schedules_;
 };

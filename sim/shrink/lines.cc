@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/script/assumptions.h"
 #include "sim/script/player.h"
 #include "sim/script/setup.h"
 #include "sim/shrink/events.h"
@@ -231,20 +232,20 @@ class LineShrinker {
     Tell();
   }
 
-  // Read again from its text, without what only the shrinker knows, it must still fail: strictly, or else leniently.
+  // Read again from its text, without what only the shrinker knows, it must still do what is wanted.
   std::optional<ShrunkLines> Finish() {
-    Script plain = best_;
-    for (Directive& directive : plain.directives) directive.like.reset();
-    const auto lenient = [](const Directive& directive) { return directive.verb == Verb::kLenient; };
-    Script strict = plain;
-    std::erase_if(strict.setup, lenient);
-    for (Script* script : {&strict, &plain}) {
+    Script strict = best_;
+    for (Directive& directive : strict.directives) directive.like.reset();
+    std::erase_if(strict.setup, [](const Directive& directive) { return directive.verb == Verb::kLenient; });
+    Script lenient = strict;
+    lenient.setup.push_back({.verb = Verb::kLenient});
+    for (Script* script : {&strict, &lenient}) {
       const absl::StatusOr<Script> read = ParseScript(ToString(*script), "shrunk");
       if (!read.ok()) continue;
       const absl::StatusOr<Setup> setup = SetupOf(*read);
       if (!setup.ok()) continue;
       const std::optional<PlayResult> result = play_(*setup, *read);
-      if (!result.has_value()) continue;
+      if (!result.has_value() || (result->violation.has_value() && !setup->lenient)) continue;
       return ShrunkLines{std::move(*script), result->violation.value_or(Violation()), result->steps, runs_};
     }
     return std::nullopt;
@@ -267,8 +268,8 @@ std::optional<ShrunkLines> ShrinkLines(const Script& script, const std::string& 
 
 std::optional<ShrunkLines> ShrinkLines(const Script& script, const Violation& wanted, const ShrinkOptions& options) {
   const PlayWanted play = [&wanted](const Setup& setup, const Script& file) -> std::optional<PlayResult> {
-    PlayResult result = PlayFrom(setup, file, nullptr);
-    if (!result.violation.has_value() || !IsSameFailure(*result.violation, wanted)) return std::nullopt;
+    std::optional<PlayResult> result = PlayToBug(setup, file);
+    if (!result.has_value() || !IsSameFailure(*result->violation, wanted)) return std::nullopt;
     return result;
   };
   return LineShrinker(play, false, options).Shrink(script);

@@ -19,14 +19,21 @@
 
 namespace lockstep::sim {
 
+// The comment of a file that was shrunk to a violation says this.
+inline constexpr char kRegressionTestComment[] =
+    "This is a regression test: it fails with the bug, and must pass with its fix. It expects no outcome, and\n"
+    "`lenient` skips the lines that only the bug makes possible.";
+
 struct ShrunkLines {
-  Script script;        // Its lines are those that happen, with the ranks that they have in it. Not lenient.
+  // Its lines are those that happen, with the ranks that they have in it. A file with a violation is lenient, because
+  // a correct core need not send the messages or ask for the writes that it names.
+  Script script;
   Violation violation;  // If one is wanted.
   uint64_t steps = 0;   // Of the core.
   uint64_t runs = 0;
 };
 
-// The shortest file found that breaks `property`. Nothing if `script` itself does not.
+// The shortest file found that breaks `property` by a bug (assumptions.h). Nothing if `script` itself does not.
 std::optional<ShrunkLines> ShrinkLines(const Script& script, const std::string& property, const ShrinkOptions& options);
 // This overload also tells one failed assertion from another.
 std::optional<ShrunkLines> ShrinkLines(const Script& script, const Violation& wanted, const ShrinkOptions& options);

@@ -89,6 +89,14 @@ TEST(ShrinkLinesTest, OnlyWhatTheFailureNeedsIsLeft) {
   }
 }
 
+// With the fix, a line may name a message that is no longer sent.
+TEST(ShrinkLinesTest, AFileWithAViolationIsLenient) {
+  const Script script = ParseScript(kVotesTwice, "long").value();
+  const std::optional<ShrunkLines> shrunk = ShrinkLines(script, ViolationOf(script).value(), {});
+  ASSERT_TRUE(shrunk.has_value());
+  EXPECT_TRUE(SetupOf(shrunk->script).value().lenient);
+}
+
 TEST(ShrinkLinesTest, AFileThatDoesNotFailIsNotShrunk) {
   const absl::StatusOr<Script> script = ParseScript("nodes 3\ntimeout 1\nsettle\n", "good");
   ASSERT_TRUE(script.ok());

@@ -93,6 +93,13 @@ TEST(Scenario, AnExpectationThatIsNotMetFails) {
   EXPECT_THAT(outcome.out, HasSubstr("a.scenario:4: expect leader 2: node 2 is follower"));
 }
 
+TEST(Scenario, TheLinesThatALenientFileSkipsAreNamed) {
+  const std::string path = ScenarioFile("lenient", "nodes 3\nlenient\ndeliver 1->2\ntimeout 1\nrestart 1\n");
+  const ProgramOutcome outcome = RunProgram({"replay", path});
+  EXPECT_EQ(outcome.status, 0) << outcome.out << outcome.err;
+  EXPECT_THAT(outcome.out, HasSubstr("skipped: 3, 5\n"));
+}
+
 TEST(Scenario, AnErrorNamesFileLineAndWhatWasExpected) {
   const ProgramOutcome outcome = RunProgram({"replay", ScenarioFile("malformed", "nodes 3\ntimeout one\n")});
   EXPECT_EQ(outcome.status, 2);

@@ -63,6 +63,9 @@ for file in night.html night.scenario; do
   [[ -s $file ]] || fail "the page's commands write no $file"
 done
 grep -q '^expect leader' night.scenario || fail "the scenario does not say who leads: $(cat night.scenario)"
+for file in story night.scenario; do
+  grep -q 'no regression test' "$file" || fail "$file does not say that the export is no regression test"
+done
 for words in "member $old (m$old) leads from now on" "no message from its leader, member $old (m$old), for" 'starts in term' \
   'The longest time without a leader' 'every property holds'; do
   grep -q "$words" story || fail "the story does not say: $words"

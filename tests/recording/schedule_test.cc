@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "sim/choices.h"
 #include "sim/incident/finder.h"
 #include "sim/incident/incident.h"
@@ -30,6 +31,7 @@ absl::Status Export(const std::vector<std::string>& paths, int64_t micros, int64
   incident->Run(schedules);
   const auto written = schedules.Write({});
   if (!written.ok()) return written.status();
+  EXPECT_TRUE(written->purpose.starts_with("This is no regression test")) << written->purpose;
   EXPECT_TRUE(may_halve || written->schedule.until_micros() == micros + length_micros / 2) << "at " << micros;
   const absl::StatusOr<Script> script = ParseScript(ToString(written->script), "schedule");
   if (!script.ok()) return script.status();
@@ -94,6 +96,54 @@ TEST(ScheduleTest, EveryPartOfANightOfOutagesIsExported) {
     const absl::Status status = Export(paths, kFirstMicros + second * 1'000'000, 4'000'000);
     EXPECT_TRUE(status.ok()) << "second " << second << ": " << status;
   }
+}
+
+// Records an election at second 10. At second 11.5, a follower returns without its data, which is no bug of the core.
+std::vector<std::string> RecordLostDisk() {
+  const Script script = ParseScript(R"(
+nodes 3
+timeout 1
+settle
+time 5000000
+heartbeat 1
+settle
+time 5000000
+transfer 1 2
+settle
+time 1500000
+heartbeat 2
+settle
+crash 3
+lose-disk 3 unsafe
+restart 3
+)",
+                                    "lost disk")
+                            .value();
+  RecordedRun recording(256 << 20);
+  EXPECT_TRUE(Play(script, &recording).value().status.ok());
+  return recording.Save(::testing::TempDir() + "/lost-disk");
+}
+
+// Around second 10, the halves of the interval lack the violation, and would give a file that passes.
+TEST(ScheduleTest, AViolationThatIsNotReproducedGivesNoFile) {
+  const std::vector<std::string> paths = RecordLostDisk();
+  for (const int64_t micros : {DefaultMicros(paths), int64_t{10'000'000}}) {
+    const absl::Status status = Export(paths, micros, 4'000'000);
+    EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+    EXPECT_TRUE(absl::StrContains(status.message(), "does not reproduce the violation")) << status;
+    EXPECT_TRUE(absl::StrContains(status.message(), "keep the recordings")) << status;
+  }
+}
+
+TEST(ScheduleTest, AnIntervalBesideAViolationNamesItsTime) {
+  const std::vector<std::string> paths = RecordLostDisk();
+  Incident incident = Incident::Open(paths).value();
+  Schedules schedules(incident, 10'000'000, 2'000'000);
+  incident.Run(schedules);
+  const auto written = schedules.Write({});
+  ASSERT_TRUE(written.ok()) << written.status();
+  EXPECT_TRUE(written->purpose.starts_with("This is no regression test")) << written->purpose;
+  EXPECT_TRUE(written->purpose.contains("--at=\"" + TimeText(DefaultMicros(paths)))) << written->purpose;
 }
 
 }  // namespace

@@ -1203,9 +1203,10 @@ lockstep_library(lockstep.cli.campaign_verbs
     lockstep.traces.trace_proto lockstep.traces.view.view pkg:CLI11 pkg:nlohmann_json)
 lockstep_library(lockstep.sim.script.script
   DIRECTORY sim/script
-  SOURCES directive.cc expectation.cc likeness.cc player.cc script.cc setup.cc stage.cc stage_events.cc
+  SOURCES assumptions.cc directive.cc expectation.cc likeness.cc player.cc script.cc setup.cc stage.cc stage_events.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.core.core lockstep.sim.sim)
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.core.core lockstep.sim.sim
+    lockstep.spec.properties.properties)
 lockstep_library(lockstep.sim.recording.playback
   DIRECTORY sim/recording
   SOURCES alignment.cc play_record.cc recorded_check.cc replay.cc
