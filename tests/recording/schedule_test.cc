@@ -98,7 +98,9 @@ TEST(ScheduleTest, EveryPartOfANightOfOutagesIsExported) {
   }
 }
 
-// Records an election at second 10. At second 11.5, a follower returns without its data, which is no bug of the core.
+constexpr int64_t kElectionMicros = RecordedRun::kEpochMicros + 10'000'000;
+
+// Records an election at that time. 1.5 s later, a follower returns without its data, which is no bug of the core.
 std::vector<std::string> RecordLostDisk() {
   const Script script = ParseScript(R"(
 nodes 3
@@ -120,14 +122,15 @@ restart 3
                                     "lost disk")
                             .value();
   RecordedRun recording(256 << 20);
+  for (uint32_t member = 1; member <= 3; ++member) recording.SetClocks(member, {});
   EXPECT_TRUE(Play(script, &recording).value().status.ok());
   return recording.Save(::testing::TempDir() + "/lost-disk");
 }
 
-// Around second 10, the halves of the interval lack the violation, and would give a file that passes.
+// Around the election, the halves of the interval lack the violation, and would give a file that passes.
 TEST(ScheduleTest, AViolationThatIsNotReproducedGivesNoFile) {
   const std::vector<std::string> paths = RecordLostDisk();
-  for (const int64_t micros : {DefaultMicros(paths), int64_t{10'000'000}}) {
+  for (const int64_t micros : {DefaultMicros(paths), kElectionMicros}) {
     const absl::Status status = Export(paths, micros, 4'000'000);
     EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
     EXPECT_TRUE(absl::StrContains(status.message(), "does not reproduce the violation")) << status;
@@ -138,7 +141,7 @@ TEST(ScheduleTest, AViolationThatIsNotReproducedGivesNoFile) {
 TEST(ScheduleTest, AnIntervalBesideAViolationNamesItsTime) {
   const std::vector<std::string> paths = RecordLostDisk();
   Incident incident = Incident::Open(paths).value();
-  Schedules schedules(incident, 10'000'000, 2'000'000);
+  Schedules schedules(incident, kElectionMicros, 2'000'000);
   incident.Run(schedules);
   const auto written = schedules.Write({});
   ASSERT_TRUE(written.ok()) << written.status();
