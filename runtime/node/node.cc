@@ -93,6 +93,12 @@ absl::Status RestoreDirectory(const std::string& backup, const NodeOptions& opti
   return {status.code(), absl::StrCat("restoring ", backup, " to ", options.directory, ": ", status.message())};
 }
 
+// Returns a callback that tells `observer`, which may be null, that the connections of `whom` are not accepted.
+TcpOptions::Paused ReportPauses(NodeObserver* observer, const char* whom) {
+  if (observer == nullptr) return nullptr;
+  return [observer, whom](const absl::Status& why, uint32_t /*arrived*/) { observer->OnTrouble(whom, why); };
+}
+
 }  // namespace
 
 absl::Status ValidateNodeOptions(const NodeOptions& options) {
@@ -166,7 +172,17 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
     named.id = options_.id = *id;
   }
   if (options_.log != nullptr) {
-    logger_ = std::make_unique<EventLogger>(options_.id, options_.log, observer_);
+    // Opening the log may warn before there is a recorder.
+    const auto log = [this, early = std::make_shared<std::vector<LogNote>>()](LogSeverity severity,
+                                                                              const std::string& line) {
+      options_.log(severity, line);
+      if (severity != LogSeverity::kInfo) early->push_back({severity == LogSeverity::kError, line});
+      if (recorder_ == nullptr && group_ == nullptr) return;
+      for (LogNote& note : std::exchange(*early, {})) {
+        if (recorder_ != nullptr) recorder_->Log(std::move(note));
+      }
+    };
+    logger_ = std::make_unique<EventLogger>(options_.id, log, observer_);
     observer_ = logger_.get();
   }
   GroupHost host{loop_, loop_.urgent(), entropy_, *files_, &machine};
@@ -215,7 +231,8 @@ absl::Status Node::StartGroup(StateMachine& machine) {
     vitals_->WatchDisk(*files_);
     vitals_->WatchCertificate("members", *tls);
   }
-  network_ = OpenNetworkOn(loop_, *std::move(tls), TcpOptions{.is_urgent = true});
+  network_ = OpenNetworkOn(loop_, *std::move(tls),
+                           TcpOptions{.paused = ReportPauses(observer_, "other members"), .is_urgent = true});
   if (options_.wrap_network) shared_network_ = options_.wrap_network(*network_);
   Network& network = shared_network_ != nullptr ? *shared_network_ : *network_;
   if (NeedsMachineFiles(options_, machine)) {
@@ -232,7 +249,8 @@ absl::Status Node::StartGroup(StateMachine& machine) {
 
 absl::Status Node::ServeMetrics() {
   if (options_.metrics_address.empty()) return absl::OkStatus();
-  metrics_network_ = OpenNetworkOn(loop_, nullptr, TcpOptions{.reserved_files = 150});
+  metrics_network_ = OpenNetworkOn(
+      loop_, nullptr, TcpOptions{.reserved_files = 150, .paused = ReportPauses(observer_, "monitoring clients")});
   metrics_port_ = std::make_unique<MetricsPort>(loop_, *metrics_network_, MetricsPort::Pages{.metrics = [this] { return Metrics(); }, .health = [this] { return status().health(); }});
   return metrics_port_->Listen(options_.metrics_address);
 }
@@ -299,7 +317,7 @@ absl::Status Node::ServeClients(const std::string& address, const std::string& a
   auto tls = LoadCertificates(ClientPortPolicy(options_.tls_policy));
   if (!tls.ok()) return tls.status();
   // Clients leave more descriptors than peers do, so that they cannot keep peers out.
-  const TcpOptions tcp{.reserved_files = 150};
+  const TcpOptions tcp{.reserved_files = 150, .paused = ReportPauses(observer_, "a client")};
   auto network = OpenNetworkOn(loop_, *tls, vitals_ != nullptr ? vitals_->WatchClientPort(tcp) : tcp);
   if (absl::Status status = group_->ServeClients(*network, address, announced); !status.ok()) return status;
   if (vitals_ != nullptr) vitals_->WatchCertificate("clients", *std::move(tls));

@@ -18,7 +18,10 @@ void NodeVitals::WatchCertificate(const std::string& audience, std::shared_ptr<T
 }
 
 TcpOptions NodeVitals::WatchClientPort(TcpOptions options) {
-  options.paused = lifetime_.Guard([this](const absl::Status&) { accept_paused_micros_ += TcpOptions::kPauseMicros; });
+  options.paused = lifetime_.Guard([this, next = std::move(options.paused)](const absl::Status& why, uint32_t arrived) {
+    accept_paused_micros_ += TcpOptions::kPauseMicros;
+    if (next != nullptr) next(why, arrived);
+  });
   return options;
 }
 

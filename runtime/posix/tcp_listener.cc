@@ -1,8 +1,11 @@
 #include "runtime/posix/tcp_listener.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -43,6 +46,13 @@ bool IsOfOneConnection(int error) {
   }
 }
 
+// Returns the number of connections that wait to be accepted at `fd`, or 0 if that is no TCP socket.
+uint32_t Backlog(SystemCalls& calls, int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return calls.GetSockOpt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_unacked : 0;
+}
+
 std::string Text(const FileReserve& reserve) {
   return absl::StrCat("the last ", reserve.limit - reserve.begin, " of ", reserve.limit,
                       " file descriptors are reserved");
@@ -78,6 +88,7 @@ void TcpListener::AcceptAll() {
   for (int i = 0; i < kAcceptsMax; ++i) {
     const int fd = loop_.calls().Accept4(fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
+      if (reported_waiting_ > 0) --reported_waiting_;
       StartHandshake(fd);
       // The kernel assigns the lowest free descriptor number, so the next one would be at least fd + 1. Stop accepting
       // connections for a while if that number is among those reserved for storage and other essential uses.
@@ -139,7 +150,10 @@ void TcpListener::OnHandshakeDone(uint64_t number, const absl::Status& status) {
 void TcpListener::Pause(const std::string& why) {
   if (!pause_.is_set()) loop_.ChangeWatch(fd_, 0);
   pause_.Set(TcpOptions::kPauseMicros, [this] { Resume(); });
-  if (options_.paused) options_.paused(absl::ResourceExhaustedError(absl::StrCat(address_, ": ", why)));
+  if (options_.paused == nullptr) return;
+  const uint32_t waiting = Backlog(loop_.calls(), fd_);
+  const uint32_t arrived = waiting - std::min(waiting, std::exchange(reported_waiting_, waiting));
+  options_.paused(absl::ResourceExhaustedError(absl::StrCat(address_, ": ", why)), arrived);
 }
 
 void TcpListener::Resume() {

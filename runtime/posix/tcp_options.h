@@ -17,9 +17,11 @@ struct TcpOptions {
   int unacknowledged_seconds = 5;
   // A listener accepts no connection that would leave fewer free descriptors than this (open_files.h).
   uint32_t reserved_files = 50;
-  // While accepting is paused, `paused` is called with the reason every kPauseMicros. The callback may be null.
+  // While accepting is paused, `paused` is called every kPauseMicros with the reason, and with the number of
+  // connections that have begun to wait since the last call, as far as the kernel tells. The callback may be null.
   static constexpr int64_t kPauseMicros = 100'000;
-  std::function<void(const absl::Status&)> paused;
+  using Paused = std::function<void(const absl::Status& why, uint32_t arrived)>;
+  Paused paused;
   // If true, the connections carry Raft's messages, and do not wait behind the event loop's backlog.
   bool is_urgent = false;
 };

@@ -169,7 +169,7 @@ TEST_F(TcpReachTest, WhereDescriptorsRunOutConnectionsWait) {
   EventLoop other(calls);
   std::vector<absl::Status> told;
   TcpOptions options{.keepalive_seconds = 30, .unacknowledged_seconds = 0};
-  options.paused = [&told](const absl::Status& status) { told.push_back(status); };
+  options.paused = [&told](const absl::Status& status, uint32_t /*arrived*/) { told.push_back(status); };
   TcpNetwork network(other, nullptr, options);
   std::vector<std::unique_ptr<Connection>> connections;
   const auto listener = *network.Listen("127.0.0.1:0", [&](std::unique_ptr<Connection> connection) {

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/arena.h"
 #include "runtime/recording/core_build.h"
@@ -45,9 +46,10 @@ void FillNote(const Clock& clock, proto::NoteKind kind, NodeId peer, std::string
   note.set_kind(kind);
   if (peer != kNoNode) traces::ToProto(peer, note.mutable_peer());
   // A protobuf string must be valid UTF-8. An error's text may not be, especially after it has been truncated.
+  // Control characters would act on the terminal that shows a report.
   std::string text(words.substr(0, kNoteBytesMax));
   std::ranges::replace_if(
-      text, [](char c) { return static_cast<unsigned char>(c) > 0x7f; }, '?');
+      text, [](char c) { return !absl::ascii_isprint(c); }, '?');
   note.set_words(std::move(text));
 }
 
@@ -58,6 +60,8 @@ Recorder::Recorder(Files& files, const Clock& clock, const RecorderOptions& opti
       writer_(files, clock, options.directory, options.bytes_max, [this] { OnSuspended(); }) {}
 
 Recorder::~Recorder() {
+  logged_.EndPeriod();
+  NoteLogged();
   Note(proto::NOTE_KIND_STOPPED, kNoNode, "");
   if (batch_ != nullptr) writer_.WriteNow(TakeBatch());
 }
@@ -109,6 +113,7 @@ void Recorder::OnStep(const Input& input, const State& state, const EffectSink& 
   const bool is_full = inputs_->inputs_size() >= kBatchInputs || batch_->arena.SpaceAllocated() >= kBatchBytes;
   if (!is_full && input.now.micros - batch_->begun_micros < RingWriter::kBatchMicros) return;
   EndInputs(&state);
+  NoteLogged();
   Write();
   if (progress_->files_begun == files_begun_ && progress_->file_bytes >= options_.bytes_max / Ring::kFilesMin)
     BeginFile(state);
@@ -133,6 +138,7 @@ void Recorder::BeginFile(const State& state) {
   proto::Header* header = AddRecord().mutable_header();
   batch_->begins_file = ++files_begun_;
   header->set_build(kCoreBuild);
+  header->set_minor_version(kRecordingMinorVersion);
   proto::Recording* recording = header->mutable_recording();
   traces::ToProto(state.id, recording->mutable_node());
   recording->set_cluster(options_.cluster);
@@ -182,6 +188,17 @@ void Recorder::Keep(const proto::Told& told) {
   if (!started_ || !status().ok()) return;
   if (answers_ == nullptr) answers_ = AddRecord().mutable_answers();
   *answers_->add_told() = told;
+}
+
+void Recorder::Log(LogNote note) {
+  logged_.Add({.note = std::move(note), .logged_micros = clock_.ReadMonotonic().micros});
+  NoteLogged();
+}
+
+void Recorder::NoteLogged() {
+  if (!started_ || !status().ok()) return;
+  for (const LogNotes::Line& line : logged_.Take(clock_.ReadMonotonic().micros))
+    Note(proto::NOTE_KIND_OTHER, kNoNode, line.note.ToText());
 }
 
 void Recorder::Note(proto::NoteKind kind, NodeId peer, const std::string& words) {

@@ -18,6 +18,7 @@
 #include "runtime/clock.h"
 #include "runtime/driver/host.h"
 #include "runtime/files.h"
+#include "runtime/recording/log_notes.h"
 #include "runtime/recording/ring_writer.h"
 #include "traces/trace.pb.h"
 
@@ -33,7 +34,7 @@ struct RecorderOptions {
   int64_t heartbeat_micros = 0;
 };
 
-// Fills in a note of the present time. Shortens `words`, and replaces its bytes that are not ASCII.
+// Fills in a note of the present time. Shortens `words`, and replaces its bytes that are not printable ASCII.
 void FillNote(const Clock& clock, traces::proto::NoteKind kind, NodeId peer, std::string_view words,
               traces::proto::Note& note);
 
@@ -53,6 +54,8 @@ class Recorder final : public DriverObserver {
   void OnStopped(const absl::Status& why) override;
   // Records an event that is not an input of the Raft core, such as a disk failure.
   void Note(traces::proto::NoteKind kind, NodeId peer, const std::string& words);
+  // Records a warning or an error, within the limits of LogNotes. It must contain no key, value or secret.
+  void Log(LogNote note);
   // Adds to the trace a response that this node has sent to a client. `told` describes the response, and its times
   // must come from the recorder's clock.
   void Keep(const traces::proto::Told& told);
@@ -68,6 +71,7 @@ class Recorder final : public DriverObserver {
   // Finishes the record that is collecting the Raft core's inputs. `state` is the Raft state after the last input.
   void EndInputs(const State* state);
   RingWriter::Job TakeBatch();
+  void NoteLogged();
   void Write();
   void BeginFile(const State& state);
   void OnSuspended();
@@ -77,6 +81,7 @@ class Recorder final : public DriverObserver {
   const RecorderOptions options_;
   const std::shared_ptr<Progress> progress_;
   RingWriter writer_;
+  LogNotes logged_;
 
   std::unique_ptr<Batch> batch_;  // New records are added to this batch.
   // Points to the batch's last record if that record holds Raft inputs, and is null otherwise.

@@ -85,6 +85,8 @@ void SharedRecorder::Track::OnStopped(const absl::Status& why) {
   Note(proto::NOTE_KIND_FAILED, std::string(why.message()));
 }
 
+void SharedRecorder::Track::Log(LogNote note) { recorder_.AddLogged(file_ != 0 ? group_ : 0, std::move(note)); }
+
 void SharedRecorder::Track::Note(proto::NoteKind kind, std::string_view words) {
   if (file_ != 0) recorder_.AddNote(group_, kind, kNoNode, words);
 }
@@ -99,6 +101,7 @@ void SharedRecorder::Track::AddState(const State& state) {
   if (bytes > traces::kRecordBytesMax) return;
   proto::Record header;
   header.mutable_header()->set_build(kCoreBuild);
+  header.mutable_header()->set_minor_version(kRecordingMinorVersion);
   proto::Recording& recording = *header.mutable_header()->mutable_recording();
   traces::ToProto(state.id, recording.mutable_node());
   recording.set_cluster(recorder_.options_.cluster);
@@ -125,7 +128,10 @@ SharedRecorder::~SharedRecorder() = default;
 char* SharedRecorder::AddEntry(SharedEntryKind kind, uint64_t group, uint64_t step, size_t size) {
   if (batch_.empty()) {
     batch_.resize(traces::kFrameHeaderBytes);
-    timer_.Set(RingWriter::kBatchMicros, [this] { Write(); });
+    timer_.Set(RingWriter::kBatchMicros, [this] {
+      NoteLogged();
+      Write();
+    });
   }
   const size_t begin = batch_.size();
   batch_.append(1 + VarintBytes(group) + VarintBytes(step) + VarintBytes(size) + size, '\0');
@@ -194,6 +200,17 @@ void SharedRecorder::AddNote(uint64_t group, proto::NoteKind kind, NodeId peer, 
   WriteIfFull();
 }
 
+void SharedRecorder::AddLogged(uint64_t group, LogNote note) {
+  logged_.Add({group, std::move(note), clock_.ReadMonotonic().micros});
+  NoteLogged();
+}
+
+void SharedRecorder::NoteLogged() {
+  if (!status().ok()) return;
+  for (const LogNotes::Line& line : logged_.Take(clock_.ReadMonotonic().micros))
+    AddNote(line.group, proto::NOTE_KIND_OTHER, kNoNode, line.note.ToText());
+}
+
 void SharedRecorder::WriteIfFull() {
   if (batch_.size() >= std::min<uint64_t>(kBatchBytes, options_.bytes_max / Ring::kFilesMin)) Write();
 }
@@ -233,6 +250,8 @@ void SharedRecorder::OnSuspended() {
 }
 
 void SharedRecorder::Flush(Completion done) {
+  logged_.EndPeriod();
+  NoteLogged();
   Write();
   writer_.Flush(std::move(done));
 }

@@ -14,6 +14,7 @@
 #include <initializer_list>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "runtime/clock.h"
@@ -41,6 +42,8 @@ class SharedRecorder {
     void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
     void OnStorage(const absl::Status& status) override;
     void OnStopped(const absl::Status& why) override;
+    // Works like SharedRecorder::Log for this replica.
+    void Log(LogNote note);
 
    private:
     void AddState(const State& state);
@@ -64,6 +67,8 @@ class SharedRecorder {
 
   // Records an event that concerns all groups.
   void Note(traces::proto::NoteKind kind, NodeId peer, std::string_view words) { AddNote(0, kind, peer, words); }
+  // Records a warning or an error that concerns all groups, like Recorder::Log.
+  void Log(LogNote note) { AddLogged(0, std::move(note)); }
   // Writes and syncs all that has been recorded, and then calls `done`.
   void Flush(Completion done);
 
@@ -78,6 +83,8 @@ class SharedRecorder {
                     std::initializer_list<uint64_t> numbers);
   void AddRecord(uint64_t group, const traces::proto::Record& record);
   void AddNote(uint64_t group, traces::proto::NoteKind kind, NodeId peer, std::string_view words);
+  void AddLogged(uint64_t group, LogNote note);
+  void NoteLogged();
   void WriteIfFull();
   void Write();
   void BeginFile();
@@ -86,6 +93,7 @@ class SharedRecorder {
   const Clock& clock_;
   const RecorderOptions options_;
   RingWriter writer_;
+  LogNotes logged_;
   std::string batch_;  // Holds the current batch in its file format, with the frame header not yet filled in.
   bool batch_begins_file_ = true;
   uint64_t file_ = 1;  // Numbers the current file, counting from this object's construction.

@@ -27,6 +27,10 @@ void CallMeter::OnResponse() {
   if (counted_ != nullptr) ++counted_->sent_messages;
 }
 
+void CallMeter::OnRefused(const RpcStatus& status) {
+  if (service_ != nullptr) service_->counters.Count(status);
+}
+
 void CallMeter::Finish(RpcCode code) {
   if (counted_ == nullptr || is_finished_) return;
   Sample(service_->clock.ReadMonotonic().micros);
@@ -38,6 +42,10 @@ void CallMeter::Finish(RpcCode code) {
 void CallMeter::Close(const RpcStatus& status) {
   Finish(status.code);
   if (position_ != kUntracked && service_->counters.on_closed) service_->counters.on_closed(*this, status);
+  // A client ends a lasting call by cancelling it, or with its deadline.
+  if (position_ == kUntracked && !status.ok() && status.code != RpcCode::kCancelled &&
+      status.code != RpcCode::kDeadlineExceeded)
+    OnRefused(status);
   Untrack();
 }
 

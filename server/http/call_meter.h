@@ -27,6 +27,7 @@ class CallMeter {
 
   // `service` must last until Close, and `metadata` as long as this object.
   void Begin(HttpService& service, const std::string& method, const RpcMetadata& metadata);
+  bool has_begun() const { return service_ != nullptr; }
   // Counts a request, which its service now works on.
   void OnRequest();
   void OnResponse();
@@ -35,9 +36,10 @@ class CallMeter {
   void OnWaitEnded(bool has_started) { is_waiting_ = is_waiting_ && !has_started; }
   void OnExecute() { is_executing_ = true; }
   void OnLasting() { Untrack(); }
+  void OnRefused(const RpcStatus& status);
   // Counts the result, which remains to be sent.
   void Finish(RpcCode code);
-  // Passes a call that is not lasting to HttpCounters::on_closed.
+  // Passes the call to HttpCounters::on_closed. A lasting one goes to `on_unmetered` instead, if it has failed.
   void Close(const RpcStatus& status);
 
   // ---- These methods are for whoever observes HttpCounters.

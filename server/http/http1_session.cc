@@ -192,7 +192,10 @@ void Http1Session::Dispatch(const HttpRequest& request) {
   reply_ = std::make_shared<Reply>(*this);
   HttpAccess access = CheckAccess(service_.options, request, port_);
   allowed_origin_ = std::move(access.allowed_origin);
-  if (access.answer.has_value()) return Respond(*std::move(access.answer));
+  if (access.answer.has_value()) {
+    service_.counters.CountResponse(*access.answer);
+    return Respond(*std::move(access.answer));
+  }
   if (service_.pages == nullptr) return Respond({.status = 404, .body = "404 page not found\n"});
   service_.pages(request, std::shared_ptr<Reply>(reply_));
 }
@@ -200,6 +203,7 @@ void Http1Session::Dispatch(const HttpRequest& request) {
 void Http1Session::Refuse(const absl::Status& why) {
   const std::string text(why.message());
   error_ = absl::InvalidArgumentError("HTTP/1: " + text);
+  service_.counters.CountResponse({.status = HttpStatusOf(why)});
   if (websocket_ != nullptr) return CloseWebSocket(CloseCodeOf(why), text);
   last_request_ = with_body_ = true;
   head_sent_ = false;

@@ -185,7 +185,12 @@ void Http2Call::RefuseRequest() {
   // Headers alone need no window. A body would keep the call, for which there is no memory, until the client reads it.
   UpdateCharge();
   const bool may_wait = session_->holder()->held(Account::kRequests) <= MemoryBudget::kAllowanceBytes;
-  Respond({.status = 503, .body = may_wait ? std::string(kRequestRefused) + "\n" : ""});
+  RefusePage({.status = 503, .body = may_wait ? std::string(kRequestRefused) + "\n" : ""});
+}
+
+void Http2Call::RefusePage(HttpResponse response) {
+  if (!ended_) service_.counters.CountResponse(response);
+  Respond(std::move(response));
 }
 
 void Http2Call::BeginCall() {
@@ -213,7 +218,7 @@ void Http2Call::BeginPage() {
   OnLasting();
   if (method_ == "POST") return;  // Its body comes first.
   if (method_ != "GET" && method_ != "HEAD" && method_ != "OPTIONS")
-    return Respond({.status = 405, .body = "Method Not Allowed\n"});
+    return RefusePage({.status = 405, .body = "Method Not Allowed\n"});
   page_is_ready_ = true;
   Deliver({});
 }
@@ -236,7 +241,7 @@ void Http2Call::AskForPage() {
   UpdateCharge();
   HttpAccess access = CheckAccess(service_.options, request, session_->port());
   allowed_origin_ = std::move(access.allowed_origin);
-  if (access.answer.has_value()) return Respond(*std::move(access.answer));
+  if (access.answer.has_value()) return RefusePage(*std::move(access.answer));
   if (service_.pages == nullptr) return Respond({.status = 404, .body = "404 page not found\n"});
   service_.pages(request, shared_from_this());
 }
@@ -272,7 +277,7 @@ void Http2Call::OnData(std::string_view bytes) {
   if (kind_ == Kind::kPage) {
     if (body_.size() + bytes.size() > service_.options.body_bytes_max) {
       std::string().swap(body_);
-      return Respond({.status = 413, .body = "the body is too long\n"});
+      return RefusePage({.status = 413, .body = "the body is too long\n"});
     }
     body_.append(bytes);
   }
@@ -417,6 +422,7 @@ void Http2Call::Finish(RpcStatus status) {
 // Ends the call from this side of the service.
 void Http2Call::End(RpcStatus status) {
   abandoned_ = true;
+  if (!ended_ && !meter_.has_begun()) service_.counters.Count(status);
   Finish(std::move(status));
   if (stream_ != nullptr) stream_->OnEnded();
 }

@@ -47,6 +47,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   void OnWaitEnded(bool has_started) override;
   void OnLasting() override;
   void OnExecute() override { meter_.OnExecute(); }
+  void OnRefused(const RpcStatus& status) override { meter_.OnRefused(status); }
 
   // ---- For whoever serves the page.
   void Respond(HttpResponse response) override;
@@ -105,6 +106,8 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   // Returns true if the call may keep its headers, and `bytes` more of its request.
   bool Admits(size_t bytes);
   void RefuseRequest();
+  // Answers a request for a page with an error of the transport.
+  void RefusePage(HttpResponse response);
   void LeaveSeat(bool is_answered);
   // Records that no request is arriving any longer. What it has reserved stays so until it is freed.
   void OnRequestArrived();

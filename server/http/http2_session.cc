@@ -170,7 +170,9 @@ struct Http2Session::Callbacks {
   }
 
   // The answer is complete and the client has more to say: nobody would listen. [RFC 9113, 8.1]
-  static int OnFrameSent(nghttp2_session* session, const nghttp2_frame* frame, void*) {
+  static int OnFrameSent(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
+    if (frame->hd.type == NGHTTP2_RST_STREAM && frame->rst_stream.error_code == NGHTTP2_REFUSED_STREAM)
+      Of(user).service_.counters.Count({RpcCode::kResourceExhausted, "the connection has too many open calls"});
     // The ping is queued only now, because nghttp2 would send it ahead of a queued GOAWAY.
     if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.last_stream_id == INT32_MAX) {
       nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE, kShutdownPing.data());

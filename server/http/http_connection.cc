@@ -75,6 +75,7 @@ void HttpConnection::Receive(std::string_view bytes) {
   }
   if (http2_ != nullptr) {
     broken_ = http2_->Receive(bytes);
+    if (!broken_.ok()) service_.counters.Count({RpcCode::kFailedPrecondition, std::string(broken_.message())});
   } else {
     http1_->Receive(bytes);
   }

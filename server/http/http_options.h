@@ -87,6 +87,18 @@ struct HttpCounters {
   // The calls that wait for Raft are in this phase. Whoever samples `open` keeps it up to date.
   CallPhase bottleneck = CallPhase::kReplication;
   std::function<void(const CallMeter&, const RpcStatus&)> on_closed;  // This may be null.
+  // This is told of all other calls: those that are refused before they have a CallMeter, the lasting ones that fail,
+  // and those from within the process. It may be null.
+  std::function<void(const RpcStatus&, int64_t calls, int64_t micros)> on_unmetered;
+  void Count(const RpcStatus& status, int64_t calls = 1, int64_t micros = 0) const {
+    if (on_unmetered != nullptr) on_unmetered(status, calls, micros);
+  }
+  // Counts a request that gets `response` without reaching a service, unless that is a success.
+  void CountResponse(const HttpResponse& response) const {
+    if (response.status < 400) return;
+    // The body is left out, because it may quote the request.
+    Count({RpcCode::kFailedPrecondition, "HTTP status " + std::to_string(response.status)});
+  }
 
   std::array<uint64_t, kCloseReasons.size()> closed{};  // Counts the forced closes by their CloseReason.
   std::function<void(CloseReason)> on_forced_close;     // This may be null.

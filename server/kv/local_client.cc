@@ -56,7 +56,11 @@ std::unique_ptr<ClientCore> MakeLocalClient(runtime::MemberEnvironment& env, con
     const kvsm::Machine& keys = *daemon->machine().state();
     return keys.is_in_memory() && (is_root || !keys.auth().enabled()) ? &keys : nullptr;
   };
-  auto endpoints = std::make_unique<Endpoints>(std::make_unique<runtime::LocalChannel>(env.scheduler(), methods));
+  const auto closed = [&server](const runtime::RpcStatus& status, int64_t micros) {
+    if (server.daemon() != nullptr) server.daemon()->client_servers().service().counters.Count(status, 1, micros);
+  };
+  auto endpoints = std::make_unique<Endpoints>(
+      std::make_unique<runtime::LocalChannel>(env.clock(), env.scheduler(), methods, closed));
   return std::make_unique<ClientCore>(env.clock(), env.scheduler(), std::move(endpoints), credentials, source);
 }
 

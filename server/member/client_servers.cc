@@ -66,12 +66,19 @@ ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, c
       page_service_(page_service) {}
 
 absl::Status ClientServers::Listen() {
-  const auto paused = [this](const absl::Status& why, int64_t micros) {
+  const auto paused = [this](const absl::Status& why, int64_t micros, uint32_t arrived) {
     accept_paused_micros_ += micros;
+    client_service_.counters.Count(
+        {RpcCode::kResourceExhausted, "it accepted no connections at " + std::string(why.message())}, arrived);
     seldom_.Warn("not accepting new clients until idle connections are closed", {{"why", std::string(why.message())}});
     client_server_->LeaveIdle(kIdleTimeoutWhenFullMicros);
   };
-  auto networks = env_.OpenClientNetworks(settings_, seldom_, {.refused = [this] { ++refused_; }, .paused = paused});
+  const auto refused = [this] {
+    ++refused_;
+    client_service_.counters.Count(
+        {RpcCode::kUnauthenticated, "the client's TLS handshake or certificate was refused"});
+  };
+  auto networks = env_.OpenClientNetworks(settings_, seldom_, {.refused = refused, .paused = paused});
   if (!networks.ok()) return networks.status();
   networks_ = *std::move(networks);
   client_server_ = std::make_unique<HttpServer>(client_service_, [this](const absl::Status& why) {

@@ -82,8 +82,9 @@ struct ClientNetworks {
 struct ClientPortEvents {
   // Called when a client's certificate has been refused.
   std::function<void()> refused;
-  // Called when the port stops accepting clients for the next `micros` microseconds.
-  std::function<void(const absl::Status& why, int64_t micros)> paused;
+  // Called when the port stops accepting clients for the next `micros` microseconds. `arrived` counts the connections
+  // that have begun to wait since the last call.
+  std::function<void(const absl::Status& why, int64_t micros, uint32_t arrived)> paused;
 };
 
 // NodeParts holds the objects that a member's Raft node uses. All of them must outlive the node.

@@ -20,7 +20,8 @@ kvsm::DiskOptions MakeOptions(MemberEnvironment& env, const Settings& settings, 
   options.folder = settings.data_dir + kKeysDirectory;
   if (settings.keeps_on_disk) options.cache_bytes = settings.cache_bytes;
   options.failed = [&env, &log](const absl::Status& why) {
-    log.Error("storage engine error; shutting down", {{"why", std::string(why.message())}});
+    // RocksDB's reports of corruption may quote keys.
+    log.Error("storage engine error; shutting down", {LogLines::Private("why", std::string(why.message()))});
     env.Exit();
   };
   return options;

@@ -15,7 +15,7 @@ namespace {
 
 // Returns an error unless the member could listen on all of its addresses. `peers` is its peer network.
 absl::Status CheckPorts(MemberEnvironment& env, const Settings& settings, SeldomLines& log, Network& peers) {
-  const auto clients = env.OpenClientNetworks(settings, log, {.refused = [] {}, .paused = [](const auto&, int64_t) {}});
+  const auto clients = env.OpenClientNetworks(settings, log, {.refused = [] {}, .paused = [](const auto&...) {}});
   if (!clients.ok()) return clients.status();
   std::vector<std::pair<std::string, Network*>> ports = {
       {settings.zookeeper.address, clients->zookeeper.get()},

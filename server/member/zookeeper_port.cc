@@ -81,7 +81,8 @@ void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
     // The client's port is omitted, so that a client that keeps reconnecting produces identical log lines, which the
     // rate-limited logger suppresses.
     const std::string host(address.substr(0, address.rfind(':')));
-    seldom.Warn("closed a ZooKeeper connection", {{"client", host}, {"why", std::string(why.message())}});
+    seldom.Warn("closed a ZooKeeper connection",
+                {LogLines::Private("client", host), {"why", std::string(why.message())}});
   };
   MemberEnvironment& env = member_.env;
   server_ = std::make_unique<zookeeper::Server>(env.clock(), env.scheduler(), env.entropy(), *this, options, report,

@@ -36,10 +36,10 @@ class LocalChannel::Call : public OpenRpc {
 
  protected:
   RpcHandler& handler_;
+  LocalChannel& channel_;
   bool may_have_run_ = false;
 
  private:
-  LocalChannel& channel_;
   std::optional<std::list<Call*>::iterator> place_;
 };
 
@@ -48,7 +48,9 @@ class LocalChannel::UnaryCall final : public Call {
  public:
   // `method` is null if the server has not started.
   UnaryCall(LocalChannel& channel, const RpcUnary* method, const RpcRequest& request, RpcHandler& handler)
-      : Call(channel, handler), exchange_(std::make_shared<Exchange>(*this, MetadataOf(request))) {
+      : Call(channel, handler),
+        begun_micros_(channel.clock_.ReadMonotonic().micros),
+        exchange_(std::make_shared<Exchange>(*this, MetadataOf(request))) {
     if (method == nullptr) {
       exchange_->Finish({RpcCode::kUnavailable, "the server has not started yet"});
       return;
@@ -61,7 +63,13 @@ class LocalChannel::UnaryCall final : public Call {
     }
     may_have_run_ = !exchange_->ended();
   }
-  ~UnaryCall() override { exchange_->client = nullptr; }
+  ~UnaryCall() override {
+    exchange_->client = nullptr;
+    const std::optional<RpcStatus>& status = exchange_->status;
+    if (exchange_->is_lasting && !status.has_value()) return;
+    channel_.closed_(status.value_or(RpcStatus{RpcCode::kCancelled, "context canceled"}),
+                     exchange_->is_lasting ? 0 : channel_.clock_.ReadMonotonic().micros - begun_micros_);
+  }
 
   void Send(std::string_view /*message*/) override {}
   void SetPaused(bool /*paused*/) override {}
@@ -80,6 +88,7 @@ class LocalChannel::UnaryCall final : public Call {
     const RpcMetadata& metadata() const override { return request_metadata; }
     bool ended() const override { return client == nullptr || status.has_value(); }
     size_t unsent_bytes() const override { return 0; }
+    void OnLasting() override { is_lasting = true; }
     void Send(std::string message) override {
       if (!ended()) response = std::move(message);
     }
@@ -93,8 +102,10 @@ class LocalChannel::UnaryCall final : public Call {
     const RpcMetadata request_metadata;
     std::optional<std::string> response;
     std::optional<RpcStatus> status;
+    bool is_lasting = false;
   };
 
+  const int64_t begun_micros_;
   const std::shared_ptr<Exchange> exchange_;
 };
 
@@ -128,7 +139,9 @@ class LocalChannel::StreamingCall final : public Call {
     }
     const std::optional<RpcStatus> status = rpc_->status();
     has_reported_end_ = status.has_value();
-    if (status.has_value()) handler_.OnEnded(*status);
+    if (!status.has_value()) return;
+    if (!status->ok()) channel_.closed_(*status, 0);
+    handler_.OnEnded(*status);
   }
 
  private:

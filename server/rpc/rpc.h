@@ -73,6 +73,8 @@ class RpcControl {
   virtual void OnLasting() {}
   // The call needs nothing more from Raft, so the rest of its time is this member's own work.
   virtual void OnExecute() {}
+  // One request of a stream has been refused, and the stream goes on.
+  virtual void OnRefused(const RpcStatus& /*status*/) {}
   // Asks for the request to be delivered again soon. Returns false if that is not possible. Requires: the request has
   // had no effect.
   virtual bool Postpone() { return false; }

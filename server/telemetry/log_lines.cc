@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -29,6 +30,11 @@ void AppendQuoted(std::string_view text, std::string& line) {
   line += '"';
 }
 
+void WriteToStandardError(std::string_view line) {
+  // Nothing can be done if it fails.
+  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, line.data(), line.size());
+}
+
 }  // namespace
 
 absl::StatusOr<LogLevel> ParseLogLevel(const std::string& text) {
@@ -51,21 +57,50 @@ std::string LogLine(LogLevel level, int64_t wall_millis, std::string_view what,
                         parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
                         static_cast<int>(wall_millis % 1000));
   AppendQuoted(what, line);
-  for (const auto& [name, value] : fields) {
+  for (const LogLines::Field& field : fields) {
     line += ',';
-    AppendQuoted(name, line);
+    AppendQuoted(field.name, line);
     line += ':';
-    AppendQuoted(value, line);
+    AppendQuoted(field.value, line);
   }
   line += '}';
   return line;
 }
 
+// Notes passes warnings and errors from any thread to the one that records them.
+class LogLines::Notes {
+ public:
+  void Add(bool is_error, std::string_view what, const std::vector<Field>& fields) {
+    constexpr size_t kNotesMax = 256;
+    const std::lock_guard lock(mutex_);
+    if (notes_.size() == kNotesMax) {
+      ++left_out_;
+      return;
+    }
+    std::string& details = notes_.emplace_back(is_error, std::string(what)).details;
+    for (const Field& field : fields) {
+      if (!field.is_private) details.append(details.empty() ? "" : "; ").append(field.name).append(": " + field.value);
+    }
+  }
+
+  std::vector<LogNote> Take() {
+    const std::lock_guard lock(mutex_);
+    if (left_out_ > 0) notes_.push_back(LogNote::ForLeftOut(std::exchange(left_out_, 0)));
+    return std::exchange(notes_, {});
+  }
+
+ private:
+  std::mutex mutex_;  // Guards the other members.
+  std::vector<LogNote> notes_;
+  uint64_t left_out_ = 0;
+};
+
 LogLines::LogLines(LogLevel least, Output output)
-    : least_(least), output_(output != nullptr ? std::move(output) : [](std::string_view line) {
-        // Nothing can be done if it fails.
-        [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, line.data(), line.size());
-      }) {}
+    : least_(least),
+      output_(output != nullptr ? std::move(output) : WriteToStandardError),
+      notes_(std::make_shared<Notes>()) {}
+
+std::vector<LogNote> LogLines::TakeNotes() const { return notes_->Take(); }
 
 void LogLines::Debug(std::string_view what, std::initializer_list<Field> fields) const {
   Write(LogLevel::kDebug, what, fields);
@@ -81,6 +116,7 @@ void LogLines::Error(std::string_view what, std::initializer_list<Field> fields)
 }
 
 void LogLines::Write(LogLevel level, std::string_view what, const std::vector<Field>& fields) const {
+  if (level >= LogLevel::kWarn) notes_->Add(level == LogLevel::kError, what, fields);
   if (level < least_) return;
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);
@@ -117,10 +153,10 @@ std::optional<EventLimiter::Admission> EventLimiter::Admit(std::string_view what
 
 bool SeldomLines::Write(LogLevel level, std::string_view what, std::vector<LogLines::Field> fields) {
   std::string details;
-  for (const auto& [name, value] : fields) absl::StrAppend(&details, value, "\n");
+  for (const LogLines::Field& field : fields) absl::StrAppend(&details, field.value, "\n");
   const auto told = limiter_.Admit(what, details, clock_.ReadMonotonic().micros);
   if (!told.has_value()) return false;
-  if (told->as_others) absl::StrAppend(&fields.front().second, " and others");
+  if (told->as_others) absl::StrAppend(&fields.front().value, " and others");
   if (told->left_out > 0) fields.emplace_back("left-out", absl::StrCat(told->left_out));
   log_.Write(level, what, fields);
   return true;

@@ -3,6 +3,9 @@
 //
 // Events that others can cause as often as they like (a scanner at the port, a peer that is down) go through
 // SeldomLines, so that they cannot fill a disk.
+//
+// Warnings and errors also go into the member's recording, which anyone who reaches a port can download. So whatever
+// comes from a client, from keys and values, or from a secret belongs in a private field, and never in the message.
 #ifndef LOCKSTEP_SERVER_TELEMETRY_LOG_LINES_H_
 #define LOCKSTEP_SERVER_TELEMETRY_LOG_LINES_H_
 
@@ -10,6 +13,7 @@
 #include <functional>
 #include <initializer_list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +22,7 @@
 
 #include "absl/status/statusor.h"
 #include "runtime/clock.h"
+#include "runtime/timing/recorded_notes.h"
 
 namespace lockstep::runtime {
 
@@ -28,7 +33,12 @@ absl::StatusOr<LogLevel> ParseLogLevel(const std::string& text);
 
 class LogLines {
  public:
-  using Field = std::pair<std::string_view, std::string>;
+  struct Field {
+    std::string_view name;
+    std::string value;
+    bool is_private = false;  // Recordings omit the field.
+  };
+  static Field Private(std::string_view name, std::string value) { return {name, std::move(value), true}; }
 
   // Gets each line with its end, to be written in one piece, so that lines of several processes do not mix.
   using Output = std::function<void(std::string_view line)>;
@@ -42,9 +52,16 @@ class LogLines {
   void Error(std::string_view what, std::initializer_list<Field> fields = {}) const;
   void Write(LogLevel level, std::string_view what, const std::vector<Field>& fields) const;
 
+  // Returns the warnings and errors since the last call, whatever the level is. Of very many, the last note counts the
+  // rest. Any thread may call it.
+  std::vector<LogNote> TakeNotes() const;
+
  private:
+  class Notes;
+
   const LogLevel least_;
   const Output output_;
+  const std::shared_ptr<Notes> notes_;
 };
 
 // Which of many equal events are told: each once in kMicros, and of one kind no more than kSubjectsMax in that time.

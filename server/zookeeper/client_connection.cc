@@ -70,6 +70,44 @@ bool ListsAll(std::string_view word) { return word == "dump" || word == "wchc" |
 
 bool NeedsMajority(OpCode op) { return znodes::IsWrite(op) || op == OpCode::kSync || op == OpCode::kReconfig; }
 
+// Returns the error of the operation that has made a multi fail, or kOk. `body` is the multi's response.
+Error ErrorOfMulti(std::string_view body) {
+  znodes::JuteReader in(body);
+  while (in.Int() == static_cast<int32_t>(OpCode::kError) && !in.Bool() && in.ok()) {
+    in.Int();
+    if (const auto error = static_cast<Error>(in.Int()); error != Error::kOk) return error;
+  }
+  return Error::kOk;
+}
+
+// Returns why a request was refused, or "" if `error` is a result that programs act on, such as a missing node.
+std::string RefusalOf(Error error) {
+  switch (error) {
+    case Error::kOk:
+    case Error::kNoNode:
+    case Error::kBadVersion:
+    case Error::kNodeExists:
+    case Error::kNotEmpty:
+    case Error::kNoWatcher:
+      return "";
+    case Error::kNoSpace:
+      return "the store or its disk is full";
+    case Error::kNotReadOnly:
+      return "this member has no majority";
+    case Error::kNoAuth:
+      return "the node's ACL does not permit the request";
+    case Error::kAuthFailed:
+    case Error::kAuthRequired:
+      return "the client's login has failed, or is missing";
+    case Error::kSessionExpired:
+      return "the session has expired";
+    case Error::kMarshallingError:
+      return "the request is malformed, or its response is too large";
+    default:
+      return absl::StrCat("ZooKeeper's error ", static_cast<int>(error));
+  }
+}
+
 }  // namespace
 
 ClientConnection::ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection,
@@ -190,6 +228,7 @@ void ClientConnection::OnOpened(int64_t epoch) {
   AppendConnectResponse(epoch == 0 ? ConnectResponse() : session_, has_read_only_flag_, channel_.output());
   CountLatency(deadline_micros_ - kDeadlineMicros);
   CountServed(deadline_micros_ - kDeadlineMicros);
+  if (epoch == 0) CountIfRefused(Error::kSessionExpired);
   if (epoch == 0) return Drain(absl::OkStatus());
   stage_ = Stage::kServing;
   epoch_ = epoch;
@@ -356,8 +395,7 @@ Requester ClientConnection::requester() const {
 void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {
   const znodes::State& state = *context_.replica.state();
   CountResponse(queued);
-  if (queued.op != OpCode::kPing)
-    CountServed(queued.received_micros, queued.refusal == Error::kNotReadOnly ? "this member has no majority" : "");
+  if (queued.op != OpCode::kPing || LacksLogin(queued)) CountServed(queued.received_micros);
   if (LacksLogin(queued)) {
     Respond(queued.xid, 0, Error::kAuthRequired);
     Drain(absl::UnauthenticatedError("the client has not logged in as --zookeeper-enforce-auth-schemes requires"));
@@ -377,8 +415,9 @@ void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Reques
   } else if (queued.op == OpCode::kAuth) {
     Login(queued.xid, request);
   } else {
-    const ExceededLimit exceeded =
+    const auto [error, exceeded] =
         ExecuteLocally(queued.xid, request, requester(), state, context_.watches, channel_.queue());
+    CountIfRefused(error);
     if (exceeded == ExceededLimit::kResponse)
       context_.memory->Count(runtime::MemoryStrike::kResponseTooLarge, runtime::Account::kResponses);
     if (exceeded == ExceededLimit::kWatches) {
@@ -424,6 +463,7 @@ void ClientConnection::StepSasl(int32_t xid, const znodes::Request& request) {
     return AppendSaslResponse(xid, Error::kOk, std::nullopt, channel_.output());
   }
   AppendSaslResponse(xid, is_required ? Error::kAuthRequired : Error::kAuthFailed, std::nullopt, channel_.output());
+  CountIfRefused(Error::kAuthFailed);
   Drain(token.status());
 }
 
@@ -448,7 +488,8 @@ void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::str
   LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
   Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
   CountResponse(queue_.front());
-  CountServed(queue_.front().received_micros, error == Error::kNoSpace ? "the store or its disk is full" : "");
+  CountServed(queue_.front().received_micros);
+  if (write.op == OpCode::kMulti && error == Error::kOk) CountIfRefused(ErrorOfMulti(body));
   queue_.Pop();
   if (write.op == OpCode::kCloseSession) {
     epoch_ = 0;
@@ -486,6 +527,7 @@ void ClientConnection::Respond(int32_t xid, znodes::Zxid zxid, Error error, std:
   const size_t response = BeginResponse(xid, zxid, out);
   out.append(body);
   EndResponse(response, error, out);
+  CountIfRefused(error);
 }
 
 void ClientConnection::CountResponse(const QueuedRequest& request) {
@@ -514,7 +556,19 @@ void ClientConnection::CountServed(int64_t received_micros, std::string_view err
   served.error = error;
 }
 
+void ClientConnection::CountIfRefused(Error error) {
+  if (const std::string reason = RefusalOf(error); !reason.empty()) context_.served.Refuse(reason);
+}
+
 void ClientConnection::CountUnanswered(const absl::Status& why) {
+  if (absl::IsInvalidArgument(why) || absl::IsFailedPrecondition(why) || absl::IsResourceExhausted(why)) {
+    // The request that the server objects to may not be queued.
+    for (size_t left = std::max<size_t>(queue_.size(), 1); left > 0; --left) {
+      CountServed(0);
+      context_.served.Refuse(std::string(why.message()));
+    }
+    return;
+  }
   const bool is_unavailable = absl::IsUnavailable(why) && !is_broken_;
   const int64_t now = context_.clock.ReadMonotonic().micros;
   // A client that gives up at once has only itself to blame.

@@ -132,6 +132,8 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   void CountLatency(int64_t received_micros);
   // Counts a request that has ended. `error` is empty unless it has failed.
   void CountServed(int64_t received_micros, std::string_view error = {});
+  // Counts a request that has ended with `error` as refused, unless the error only tells the state of a node.
+  void CountIfRefused(znodes::Error error);
   // Counts the requests that will get no answer, because the connection is closed for the reason `why`.
   void CountUnanswered(const absl::Status& why);
 

@@ -41,7 +41,7 @@ class Execution {
   Execution(const Requester& requester, const znodes::State& state, WatchTable& watches, OutputQueue& out)
       : requester_(requester), state_(state), watches_(watches), queue_(out), out_(out.tail()) {}
 
-  ExceededLimit Run(int32_t xid, const znodes::Request& request) {
+  LocalResult Run(int32_t xid, const znodes::Request& request) {
     RestoreWatches(request.watches);
     const size_t response = BeginResponse(xid, state_.zxid(), out_);
     const Error error = AppendBody(request);
@@ -50,7 +50,7 @@ class Execution {
     for (const std::string& block : rest_) rest_bytes += block.size();
     EndResponse(response, error, out_, rest_bytes);
     for (std::string& block : rest_) queue_.Append(std::move(block));
-    return exceeded_;
+    return {error, exceeded_};
   }
 
  private:
@@ -210,8 +210,8 @@ class Execution {
 
 }  // namespace
 
-ExceededLimit ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester,
-                             const znodes::State& state, WatchTable& watches, OutputQueue& out) {
+LocalResult ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester,
+                           const znodes::State& state, WatchTable& watches, OutputQueue& out) {
   return Execution(requester, state, watches, out).Run(xid, request);
 }
 

@@ -29,11 +29,16 @@ enum class ExceededLimit : uint8_t {
   kWatches,   // A watch did not fit. The connection must be closed, because the client would miss events.
 };
 
+struct LocalResult {
+  znodes::Error error = znodes::Error::kOk;  // The response has this error.
+  ExceededLimit exceeded = ExceededLimit::kNone;
+};
+
 // Executes `request`, and appends its response. For a setWatches, the events that fire at once precede the response.
 // Requires: the request is a read, a watch request, a whoAmI, or a sync for which this member has already caught
 // up; and `state` is readable.
-ExceededLimit ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester,
-                             const znodes::State& state, WatchTable& watches, OutputQueue& out);
+LocalResult ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester,
+                           const znodes::State& state, WatchTable& watches, OutputQueue& out);
 
 // Estimates the size of the data and names in the response to `request`. A result above `bytes_max` is a lower bound.
 // Requires: `state` is readable, unless the request is a ping.

@@ -205,6 +205,8 @@ void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection, bool
                                                         " connections; raise --zookeeper-max-client-connections")
                                          : absl::StrCat("the port has reached its limit of ", connections_.size(),
                                                         " connections; add memory");
+    ++context_.served.ended;
+    context_.served.Refuse(why);
     return report_(address, absl::ResourceExhaustedError(why));
   }
   ++connections_by_host_[source];

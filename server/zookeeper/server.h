@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -44,9 +45,17 @@ struct ServerStatistics {
 // ServedRequests sums up the requests that have ended. Opening a session is a request, and a ping is none.
 struct ServedRequests {
   int64_t ended = 0;
-  int64_t failed = 0;  // Counts those that the server could not serve, or for which the client waited in vain.
+  int64_t failed =
+      0;  // Counts those that the server refused or could not serve, or for which the client waited in vain.
   int64_t slowest_micros = 0;
-  std::string error;  // This says why the last one failed.
+  std::string error;                        // This says why the last one failed that was not refused.
+  std::map<std::string, int64_t> refusals;  // Counts the refused ones by their reason.
+
+  // Counts a request, which is among those that have `ended`, as refused.
+  void Refuse(std::string_view reason) {
+    ++failed;
+    ++refusals[std::string(reason)];
+  }
 };
 
 // Returns InvalidArgument, naming the option, if the server cannot run with `options`.

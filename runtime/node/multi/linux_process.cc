@@ -76,7 +76,10 @@ absl::Status LinuxProcess::OpenGroups(MachineFactory make_machine) {
   }
   auto tls = LoadCertificates(options_.tls_policy);
   if (!tls.ok()) return tls.status();
-  network_ = std::make_unique<TcpNetwork>(loop_, *tls, TcpOptions{.is_urgent = true});
+  const auto paused = [this](const absl::Status& why, uint32_t /*arrived*/) {
+    observers_->OnTrouble("other processes", why);
+  };
+  network_ = std::make_unique<TcpNetwork>(loop_, *tls, TcpOptions{.paused = paused, .is_urgent = true});
   auto groups = GroupSet::Open({.clock = loop_,
                                 .scheduler = loop_.urgent(),
                                 .entropy = entropy_,

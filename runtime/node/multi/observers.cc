@@ -25,6 +25,10 @@ class ReplicaObserver final : public ForwardingObserver {
     track_.emplace(recorder, group, options);
   }
 
+  void RecordLogged(LogSeverity severity, const std::string& line) {
+    if (track_.has_value() && severity != LogSeverity::kInfo) track_->Log({severity == LogSeverity::kError, line});
+  }
+
   void OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) override {
     if (track_.has_value()) track_->OnStarted(durable, state, effects);
     ForwardingObserver::OnStarted(durable, state, effects);
@@ -66,6 +70,11 @@ ProcessObservers::ProcessObservers(const MultiNodeOptions& options, SharedRecord
 ProcessObservers::~ProcessObservers() = default;
 
 void ProcessObservers::Log(LogSeverity severity, std::string line) {
+  if (recorder_ != nullptr && severity != LogSeverity::kInfo) recorder_->Log({severity == LogSeverity::kError, line});
+  Print(severity, std::move(line));
+}
+
+void ProcessObservers::Print(LogSeverity severity, std::string line) {
   if (log_thread_ == nullptr) return;
   // A log line may quote an error message from the program. Line breaks in that message must not start a new log line.
   std::ranges::replace_if(
@@ -90,13 +99,16 @@ std::unique_ptr<NodeObserver> ProcessObservers::MakeReplicaObserver(GroupId grou
   std::unique_ptr<NodeObserver> program = options_.make_observer ? options_.make_observer(group) : nullptr;
   options.driver.reports_leading = program != nullptr;
   std::unique_ptr<NodeObserver> logger;
+  const auto owner = std::make_shared<ReplicaObserver*>();  // It is made from the logger, and set before any event.
   if (log_thread_ != nullptr) {
-    const auto log = [this, group](LogSeverity severity, const std::string& line) {
-      Log(severity, absl::StrCat("group ", group, ": ", line));
+    const auto log = [this, group, owner](LogSeverity severity, const std::string& line) {
+      (*owner)->RecordLogged(severity, line);
+      Print(severity, absl::StrCat("group ", group, ": ", line));
     };
     logger = std::make_unique<EventLogger>(options.id, log, program.get());
   }
   auto observer = std::make_unique<ReplicaObserver>(std::move(program), std::move(logger));
+  *owner = observer.get();
   if (recorder_ != nullptr) observer->Record(*recorder_, group, options.driver);
   return observer;
 }

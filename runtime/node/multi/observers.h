@@ -23,7 +23,7 @@ class ProcessObservers final : public PeersObserver {
 
   // Returns the hooks through which a GroupSet reports events to this object. This object must outlive the GroupSet.
   GroupSetHooks hooks();
-  // Queues a line for MultiNodeOptions::log.
+  // Queues a line for MultiNodeOptions::log, and records it unless it is mere information.
   void Log(LogSeverity severity, std::string line);
 
   void OnConnected(NodeId peer, Channel channel) override;
@@ -31,6 +31,7 @@ class ProcessObservers final : public PeersObserver {
   void OnTrouble(const std::string& whom, const absl::Status& why) override;
 
  private:
+  void Print(LogSeverity severity, std::string line);
   std::unique_ptr<NodeObserver> MakeReplicaObserver(GroupId group, GroupOptions& options);
 
   const MultiNodeOptions& options_;

@@ -214,9 +214,8 @@ void GatewayCall::Abort(RpcStatus status) {
 }
 
 void GatewayCall::Close() {
-  is_closed_ = true;
+  if (!std::exchange(is_closed_, true)) meter_.Close(status_.value_or(RpcStatus()));
   deadline_.Stop();
-  meter_.Close(status_.value_or(RpcStatus()));
   stream_.reset();
   std::exchange(requests_, {});
   writer_.reset();

@@ -47,6 +47,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   void OnWaitEnded(bool has_started) override { meter_.OnWaitEnded(has_started); }
   void OnLasting() override { meter_.OnLasting(); }
   void OnExecute() override { meter_.OnExecute(); }
+  void OnRefused(const RpcStatus& status) override { meter_.OnRefused(status); }
 
  private:
   void ParseRequests(std::string text);

@@ -14,14 +14,13 @@ bool JsonGateway::Serve(const HttpRequest& request, const std::shared_ptr<HttpRe
   const auto path = WithoutVersion(request.path);
   if (!path.has_value()) return false;
   const google::protobuf::MethodDescriptor* method = WirePool().FindMethodByName(std::string(MethodAt(*path)));
-  if (method == nullptr) {
-    reply->Respond({.status = 404, .body = "Not Found\n"});
+  const auto refuse = [&](HttpResponse response) {
+    if (counted_ != nullptr) counted_->counters.CountResponse(response);
+    reply->Respond(std::move(response));
     return true;
-  }
-  if (request.method != "POST" && !request.is_websocket) {
-    reply->Respond({.status = 405, .body = "Method Not Allowed\n"});
-    return true;
-  }
+  };
+  if (method == nullptr) return refuse({.status = 404, .body = "Not Found\n"});
+  if (request.method != "POST" && !request.is_websocket) return refuse({.status = 405, .body = "Method Not Allowed\n"});
   std::make_shared<GatewayCall>(scheduler_, methods_, aside_, *method, reply)->Begin(request, counted_);
   return true;
 }

@@ -38,6 +38,7 @@ class ServiceCall final : public RpcControl {
   void OnWaitEnded(bool has_started) override { call_->OnWaitEnded(has_started); }
   void OnLasting() override { call_->OnLasting(); }
   void OnExecute() override { call_->OnExecute(); }
+  void OnRefused(const RpcStatus& status) override { call_->OnRefused(status); }
   bool Postpone() override { return std::exchange(may_postpone_, false); }
 
   // These send one message, whose header has `revision`.

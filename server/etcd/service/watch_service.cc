@@ -145,6 +145,8 @@ void WatchService::Session::Create(const WatchCreateRequest& request) {
     refusal = "this member has too many watches; cancel some, add memory, or raise --max-watch-bytes";
   }
   if (!refusal.empty()) {
+    call_->OnRefused(denied != kvsm::Error::kNone ? StatusOf(denied)
+                                                  : RpcStatus{RpcCode::kFailedPrecondition, refusal});
     response.set_watch_id(kNoWatch);
     response.set_canceled(true);
     response.set_cancel_reason(refusal);
@@ -209,6 +211,7 @@ void WatchService::Session::EndRefused(int64_t id, uint64_t ended) {
     response.set_cancel_reason(
         "the events of one revision exceed this member's --max-watch-bytes and --max-response-bytes");
   }
+  call_->OnRefused(StatusOf(at->second.refusal));
   Remove(id);
   Send(now(), response);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -45,7 +46,27 @@ bool IsServerFailure(const RpcStatus& status, bool is_slow) {
   }
 }
 
+// Returns true if the member has decided against a call. Any other error means that it could not get the call done.
+bool IsRefusal(const RpcStatus& status) {
+  if (status.code == RpcCode::kInternal) return absl::StartsWith(status.text, "grpc:");
+  return status.code != RpcCode::kCancelled && status.code != RpcCode::kDeadlineExceeded &&
+         status.code != RpcCode::kUnavailable;
+}
+
+// Returns the text of an error, unless that may quote the request.
+std::string ReasonOf(const RpcStatus& status) {
+  const bool is_fixed = absl::StartsWith(status.text, "etcdserver: ") || absl::StartsWith(status.text, "lockstep: ");
+  if (status.code == RpcCode::kInvalidArgument && !is_fixed) return "the request is malformed";
+  if (status.code == RpcCode::kUnimplemented && !is_fixed) return "the method or one of its options is not supported";
+  return status.code == RpcCode::kCancelled ? "the client gave up waiting" : status.text;
+}
+
 }  // namespace
+
+void CallMonitor::Period::AddRefusals(const std::string& reason, int64_t calls) {
+  constexpr size_t kReasonsMax = 8;
+  refusals[refusals.size() < kReasonsMax || refusals.contains(reason) ? reason : "other reasons"] += calls;
+}
 
 CallMonitor::CallMonitor(const LogLines& log, int64_t unit_micros, HttpCounters& counters)
     : unit_micros_(unit_micros),
@@ -53,6 +74,7 @@ CallMonitor::CallMonitor(const LogLines& log, int64_t unit_micros, HttpCounters&
       slow_(log, unit_micros, "slow request"),
       failing_(log, unit_micros, "failed calls") {
   counters_.on_closed = [this](const CallMeter& call, const RpcStatus& status) { OnClosed(call, status); };
+  counters_.on_unmetered = std::bind_front(&CallMonitor::Count, this);
 }
 
 void CallMonitor::Poll(int64_t now_micros, const State& state) {
@@ -70,17 +92,28 @@ void CallMonitor::Poll(int64_t now_micros, const State& state) {
   failing_.Poll(now_micros);
 }
 
+void CallMonitor::Count(const RpcStatus& status, int64_t calls, int64_t micros) {
+  ServiceSummary& summary = period_.summary;
+  summary.calls += calls;
+  summary.slowest_micros = std::max(summary.slowest_micros, micros);
+  // A client that cancels a call at once no longer wants its result.
+  if (status.ok() || (status.code == RpcCode::kCancelled && micros <= Baseline::Floor(unit_micros_))) return;
+  summary.failed += calls;
+  if (IsRefusal(status)) return period_.AddRefusals(ReasonOf(status), calls);
+  summary.error = ReasonOf(status);
+}
+
 void CallMonitor::OnClosed(const CallMeter& call, const RpcStatus& status) {
-  ++period_.calls;
-  period_.slowest_micros = std::max(period_.slowest_micros, call.micros());
+  Count(status, 1, call.micros());
+  ++metered_;
   const bool is_slow = call.micros() > Baseline::Ceiling(unit_micros_);
   const bool has_failed = IsServerFailure(status, call.micros() > Baseline::Floor(unit_micros_));
   const bool is_dropped = has_failed && call.is_waiting();
   if (is_slow) ReportSlow(call, &status);
-  if (is_dropped || (is_slow && call.longest_phase() == CallPhase::kWaiting)) ++period_.queued;
+  if (is_dropped || (is_slow && call.longest_phase() == CallPhase::kWaiting)) ++period_.summary.queued;
   if (!has_failed) return;
-  ++period_.failed;
-  period_.error = status.code == RpcCode::kCancelled ? "the client gave up waiting" : status.text;
+  ++failed_;
+  error_ = ReasonOf(status);
   dropped_ += is_dropped ? 1 : 0;
   dropped_in_period_ += is_dropped ? 1 : 0;
 }
@@ -92,28 +125,30 @@ void CallMonitor::ReportSlow(const CallMeter& call, const RpcStatus* status) {
     for (size_t i = 0; i < kCallPhaseNames.size(); ++i) {
       fields.emplace_back(kCallPhaseNames[i], SecondsText(call.micros_in(static_cast<CallPhase>(i))));
     }
-    if (!call.metadata().peer_address.empty()) fields.emplace_back("client", call.metadata().peer_address);
-    if (status != nullptr && !status->ok()) fields.emplace_back("error", status->text);
+    if (const std::string& client = call.metadata().peer_address; !client.empty())
+      fields.push_back(LogLines::Private("client", client));
+    if (status != nullptr && !status->ok()) fields.push_back(LogLines::Private("error", status->text));
     fields.emplace_back("check", kPhaseChecks[static_cast<size_t>(call.longest_phase())]);
     return fields;
   });
 }
 
-ServiceSummary CallMonitor::EndPeriod(int64_t from_micros, int64_t now_micros) {
+CallMonitor::Period CallMonitor::EndPeriod(int64_t from_micros, int64_t now_micros) {
   const int64_t dropped = std::exchange(dropped_in_period_, 0);
-  const bool is_bad = 2 * dropped > period_.calls;
-  overrun_ = {overrun_.calls + period_.calls, overrun_.dropped + dropped, overrun_.bad_periods + (is_bad ? 1 : 0),
+  const int64_t calls = std::exchange(metered_, 0), failed = std::exchange(failed_, 0);
+  const bool is_bad = 2 * dropped > calls;
+  overrun_ = {overrun_.calls + calls, overrun_.dropped + dropped, overrun_.bad_periods + (is_bad ? 1 : 0),
               is_bad ? 0 : overrun_.periods_since_bad + 1};
   if (2 * overrun_.dropped <= overrun_.calls || overrun_.periods_since_bad > kQuietPeriodsMax) overrun_ = {};
-  if (period_.failed > 0) {
+  if (failed > 0) {
     // A period that a stop has cut short counts as a whole one, or its failures would be too brief to log.
     failing_.Observe(std::min(from_micros, now_micros - unit_micros_), now_micros, [&] {
       return Symptom::Fields{
-          {"failed", absl::StrCat(period_.failed)},
+          {"failed", absl::StrCat(failed)},
           {"refused-or-dropped", absl::StrCat(dropped)},
-          {"of", absl::StrCat(period_.calls)},
+          {"of", absl::StrCat(calls)},
           {"within", SecondsText(now_micros - from_micros)},
-          {"error", period_.error},
+          {"error", error_},
           {"check", dropped > 0 ? "the load and the free memory, unless a line before names a slow disk or member"
                                 : "the error, and the warnings before this line"}};
     });

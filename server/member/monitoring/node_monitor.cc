@@ -93,6 +93,10 @@ void NodeMonitor::OnDisconnected(NodeId peer, Channel channel, const absl::Statu
 void NodeMonitor::OnTornWrite(const std::string& message) { log_.Warn(message); }
 
 void NodeMonitor::OnTrouble(const std::string& whom, const absl::Status& why) {
+  if (absl::IsResourceExhausted(why)) {
+    seldom_.Warn("cannot take a connection at the peer port", {{"from", whom}, {"why", std::string(why.message())}});
+    return;
+  }
   if (!absl::IsPermissionDenied(why)) {
     return log_.Debug("peer connection error", {{"member", whom}, {"why", std::string(why.message())}});
   }

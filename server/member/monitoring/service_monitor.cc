@@ -33,7 +33,7 @@ void ServiceMonitor::OnClusterVersion(uint32_t version, bool is_downgraded) {
 }
 
 void ServiceMonitor::OnStatesDiffer(const std::string& description) {
-  log_.Error("the members' states differ", {{"hashes", description}});
+  log_.Error("the members' states differ", {LogLines::Private("hashes", description)});
 }
 
 void ServiceMonitor::OnStoreTooLarge(int64_t fitting_bytes, bool must_stop) {

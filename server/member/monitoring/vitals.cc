@@ -43,6 +43,13 @@ void Vitals::Poll() {
           "the recording is suspended, so a replay will lack this time",
           {{"why", absl::StatusCodeToString(recorder->status().code())}, {"check", "the data directory's disk"}});
   }
+  RecordLog();
+}
+
+void Vitals::RecordLog() const {
+  Recorder* const recorder = from_.node.recorder();
+  if (recorder == nullptr) return;
+  for (LogNote& note : from_.log.TakeNotes()) recorder->Log(std::move(note));
 }
 
 void Vitals::RecordNames(int64_t now_micros) {
@@ -63,18 +70,24 @@ void Vitals::RecordNames(int64_t now_micros) {
 
 void Vitals::EndPeriod(int64_t now_micros) {
   RecordNames(now_micros);
-  ServiceSummary summary = calls_.EndPeriod(std::exchange(period_begun_micros_, now_micros), now_micros);
+  CallMonitor::Period period = calls_.EndPeriod(std::exchange(period_begun_micros_, now_micros), now_micros);
+  ServiceSummary& summary = period.summary;
   if (from_.zookeeper != nullptr) {
     auto served = from_.zookeeper->TakeServed();
-    if (served.failed > summary.failed) summary.error = std::move(served.error);
+    if (!served.error.empty() && (summary.error.empty() || served.failed > summary.failed))
+      summary.error = std::move(served.error);
+    for (const auto& [reason, calls] : served.refusals) period.AddRefusals(reason, calls);
     summary.calls += served.ended;
     summary.failed += served.failed;
     summary.slowest_micros = std::max(summary.slowest_micros, served.slowest_micros);
   }
   const int64_t blocked = from_.node_monitor.latency().blocked_micros();
   summary.blocked_micros = blocked - std::exchange(blocked_before_micros_, blocked);
-  if (summary == ServiceSummary() || from_.node.recorder() == nullptr) return;
-  from_.node.recorder()->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, summary.ToText());
+  Recorder* const recorder = from_.node.recorder();
+  if (recorder == nullptr) return;
+  for (const auto& [reason, calls] : period.refusals)
+    recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, RefusalNote{calls, reason}.ToText());
+  if (summary != ServiceSummary()) recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, summary.ToText());
 }
 
 std::map<std::string, std::string> Vitals::Checks() const {

@@ -34,6 +34,8 @@ class Vitals {
     ZooKeeperPort* zookeeper;  // This is null if the member does not serve ZooKeeper's clients.
   };
   explicit Vitals(const Sources& sources);
+  // Records the last warnings and errors, which may say why the member stops.
+  ~Vitals() { RecordLog(); }
 
   // Maps the name of each readiness check to the reason for its failure, which is empty if it passes.
   std::map<std::string, std::string> Checks() const;
@@ -43,6 +45,7 @@ class Vitals {
 
  private:
   void Poll();
+  void RecordLog() const;
   // Records the members' names when they change, and again now and then, because old parts of a recording are deleted.
   void RecordNames(int64_t now_micros);
 

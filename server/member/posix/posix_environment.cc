@@ -21,6 +21,7 @@
 #include "runtime/posix/worker.h"
 #include "runtime/timing/episode.h"
 #include "server/member/posix/backup_path.h"
+#include "server/member/posix/last_words.h"
 #include "server/member/posix/recording_page.h"
 #include "server/member/posix/tcp_networks.h"
 #include "server/member/posix/watchdog.h"
@@ -113,6 +114,11 @@ void PosixEnvironment::AddProcessMetrics(MetricsText& metrics) const {
 
 void PosixEnvironment::Exit() {
   if (halt_ != nullptr) halt_();
+  if (is_recording_.exchange(false)) {
+    // The process must end even if its disk hangs.
+    alarm(1);
+    RecordLastWords(loop_.calls(), loop_, recording_directory_, log_.TakeNotes()).IgnoreError();
+  }
   std::_Exit(1);
 }
 
@@ -244,6 +250,8 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
   const auto salted = settings.records_answers ? SaltedFileUpdate(recording, has_salt) : std::nullopt;
   auto node = Node::Start(loop_, node_options, parts.machine, &parts.observer);
   if (!node.ok()) return node.status();
+  recording_directory_ = recording;
+  is_recording_ = (*node)->recorder() != nullptr;
   // No client has been served yet. A member with a salt may go on without the file, and then serves less.
   if (salted.has_value()) {
     const absl::Status status = ReplaceFile(loop_.calls(), recording, kSaltedName, *salted);

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SERVER_MEMBER_POSIX_POSIX_ENVIRONMENT_H_
 #define LOCKSTEP_SERVER_MEMBER_POSIX_POSIX_ENVIRONMENT_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -63,6 +64,8 @@ class PosixEnvironment final : public MemberEnvironment {
   const std::function<void()> halt_;
   PosixEntropy entropy_;
   RecordingPage recording_page_;
+  std::string recording_directory_;
+  std::atomic<bool> is_recording_{false};  // It is set after `recording_directory_`, which any thread may then read.
   // These describe the outermost directory that is locked.
   std::string locked_name_;
   std::weak_ptr<const DirectoryHandle> locked_;

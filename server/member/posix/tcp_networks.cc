@@ -182,12 +182,13 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
     }
   };
   // Disable the TCP timeout for unacknowledged data on client connections, because a client may read slowly.
-  const TcpOptions client_options{.keepalive_seconds = 30,
-                                  .unacknowledged_seconds = 0,
-                                  .reserved_files = kFilesReservedFromClients,
-                                  .paused = [paused = std::move(events.paused)](const absl::Status& why) {
-                                    paused(why, TcpOptions::kPauseMicros);
-                                  }};
+  const TcpOptions client_options{
+      .keepalive_seconds = 30,
+      .unacknowledged_seconds = 0,
+      .reserved_files = kFilesReservedFromClients,
+      .paused = [paused = std::move(events.paused)](const absl::Status& why, uint32_t arrived) {
+        paused(why, TcpOptions::kPauseMicros, arrived);
+      }};
   add(settings.listen_clients, client_options);
   if (!settings.zookeeper.address.empty()) {
     networks.zookeeper = std::make_unique<TcpNetwork>(loop, tls->unified_zookeeper, client_options);
@@ -200,7 +201,10 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
   }
   // The other HTTP ports may use the reserved file descriptors, so that health probes succeed even while clients use
   // all the descriptors that they are allowed.
-  add(HttpUrls(settings), {.keepalive_seconds = 30, .unacknowledged_seconds = 0});
+  const auto warn = [&seldom](const absl::Status& why, uint32_t /*arrived*/) {
+    seldom.Warn("cannot take a connection at a monitoring port", {{"why", std::string(why.message())}});
+  };
+  add(HttpUrls(settings), {.keepalive_seconds = 30, .unacknowledged_seconds = 0, .paused = warn});
   return networks;
 }
 

@@ -1,0 +1,41 @@
+#include "server/member/posix/last_words.h"
+
+#include <algorithm>
+#include <span>
+
+#include "absl/strings/str_format.h"
+#include "runtime/posix/folders.h"
+#include "runtime/recording/recorder.h"
+#include "traces/frame.h"
+#include "traces/recording_reader.h"
+
+namespace lockstep::runtime {
+
+absl::Status RecordLastWords(SystemCalls& calls, const Clock& clock, const std::string& directory,
+                             const std::vector<LogNote>& logged) {
+  constexpr size_t kLastLinesMax = 8;
+  const auto files = traces::RecordingFiles(directory);
+  if (!files.ok()) return files.status();
+  traces::proto::Record header;
+  if (logged.empty() || !traces::RecordingReader({files->back()}).Next(&header).value_or(false))
+    return absl::NotFoundError("nothing has been recorded or logged");
+  // The notes get a file of their own, because the recorder's thread may be writing to the last one.
+  traces::proto::Recording& recording = *header.mutable_header()->mutable_recording();
+  recording.set_file(recording.file() + 1);
+  recording.set_now_micros(clock.ReadMonotonic().micros);
+  recording.set_wall_millis(clock.ReadWallMillis());
+  std::string bytes = traces::FirstLine();
+  absl::Status status = traces::AppendFrame(header, &bytes);
+  const auto add = [&](traces::proto::NoteKind kind, const std::string& words) {
+    traces::proto::Record record;
+    FillNote(clock, kind, kNoNode, words, *record.mutable_note());
+    status.Update(traces::AppendFrame(record, &bytes));
+  };
+  for (const LogNote& line : std::span(logged).last(std::min(logged.size(), kLastLinesMax)))
+    add(traces::proto::NOTE_KIND_OTHER, line.ToText());
+  add(traces::proto::NOTE_KIND_FAILED, logged.back().message);
+  if (!status.ok()) return status;
+  return ReplaceFile(calls, directory, absl::StrFormat("%012d%s", recording.file(), traces::kRecordingSuffix), bytes);
+}
+
+}  // namespace lockstep::runtime
