@@ -29,7 +29,8 @@ constexpr size_t kPeriodRecordsMax = 200'000;
 constexpr size_t kPeriodsBytesMax = 32 << 20;
 
 // This observer makes the timeline. Its items are in order of importance: the first violation and the first
-// divergence, the outages from the longest down, the leaders, the troubles, the clocks, and the gaps in the recordings.
+// divergence, the outages from the longest down, the leaders, the troubles, the clocks, the gaps in the recordings, and
+// the logged lines.
 class TimelineBuilder final : public sim::IncidentObserver {
  public:
   void OnBegin(const std::shared_ptr<const sim::Background>& background) override { story_.OnBegin(background); }
@@ -72,6 +73,14 @@ class TimelineBuilder final : public sim::IncidentObserver {
       Add({"gap", "not recorded", "", absl::StrCat("Member ", story_.names().Label(gap.member), ": ", gap.words), time,
            time},
           time);
+    }
+    for (const auto& [line, until_micros, count] : logged_) {
+      const std::string member = story_.names().Of(line.member);
+      Add({line.kind, member, absl::StrCat("logged ", line.kind),
+           absl::StrCat(sim::Capitalized(member), " ", line.words,
+                        count > 1 ? absl::StrCat(" (", count, " times)") : ""),
+           line.time_micros, until_micros},
+          line.time_micros);
     }
     return std::move(timeline_);
   }
@@ -126,6 +135,7 @@ class TimelineBuilder final : public sim::IncidentObserver {
     }
     const sim::Impact::Headline headline = story_.headline();
     timeline_.has_suffered = headline.has_suffered;
+    timeline_.is_partial = headline.is_partial;
     timeline_.impact = headline.impact;
     timeline_.cause = headline.cause;
   }
@@ -144,8 +154,21 @@ class TimelineBuilder final : public sim::IncidentObserver {
     }
   }
 
+  // Equal lines that follow each other closely become one item.
+  void TakeLogged(const sim::StoryLine& line) {
+    constexpr int64_t kCloseMicros = 90'000'000;
+    const auto [latest, is_new] = latest_logged_.try_emplace({line.member, line.words});
+    if (is_new || line.time_micros - logged_[latest->second].until_micros > kCloseMicros) {
+      latest->second = logged_.size();
+      logged_.push_back({line});
+    }
+    logged_[latest->second].until_micros = line.time_micros;
+    ++logged_[latest->second].count;
+  }
+
   void TakeLine(const sim::StoryLine& line) {
     const std::string kind = line.kind;
+    if (kind == "warning" || kind == "error") TakeLogged(line);
     if (kind == "unknown") gaps_.push_back(line);
     if (kind != "violation" && kind != "difference") return;
     if (std::ranges::count(timeline_.items, kind, &Timeline::Item::label) != 0) return;
@@ -154,7 +177,15 @@ class TimelineBuilder final : public sim::IncidentObserver {
         line.time_micros);
   }
 
+  struct Logged {
+    sim::StoryLine first;
+    int64_t until_micros = 0;
+    int64_t count = 0;
+  };
+
   Timeline timeline_;
+  std::vector<Logged> logged_;
+  std::map<std::pair<NodeId, std::string>, size_t> latest_logged_;  // The values are indexes into `logged_`.
   std::map<size_t, size_t> open_spans_;  // Maps each running member to the index of its last span.
   std::vector<sim::StoryLine> gaps_;
   sim::Story story_{[this](const sim::StoryLine& line) { TakeLine(line); }};

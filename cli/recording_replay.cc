@@ -180,6 +180,7 @@ Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
   summary["timeZone"] = "UTC";
   const sim::Impact::Headline headline = story.headline();
   summary["headline"] = headline.impact + " " + headline.cause;
+  summary["isPartial"] = headline.is_partial;
   summary["causes"] = CausesJson(story);
   AddBackground(story, summary);
   summary["outages"] = summary["forcedRestarts"] = Json::array();

@@ -34,8 +34,6 @@ void Diagnosis::Take(const Happened& happened) {
                   view.end.empty() ? "it crashed or was killed" : view.end);
       observed_.back().is_length_unknown = happened.ends_unknown_downtime;
     }
-    if (event.kind == RecordedEventKind::kResume && view.recorded_micros != 0)
-      gap_micros_ += now_ - view.recorded_micros;
     view.times->Clear();
     view.has_failed_write = view.cannot_record = false;
     view.disk_error.clear();
@@ -86,12 +84,23 @@ void Diagnosis::TakeNote(const traces::proto::Note& note, View& view) {
   view.cannot_record = note.words() == runtime::kStuckNote;
   if (note.kind() == traces::proto::NOTE_KIND_DISK_WORKS) view.disk_error.clear();
   // The driver reports a stall with the same kind of note. The syncs show that more exactly.
-  if (note.kind() == traces::proto::NOTE_KIND_DISK_FAILED && !note.words().starts_with("the disk stalls"))
+  if (note.kind() == traces::proto::NOTE_KIND_DISK_FAILED && !note.words().starts_with("the disk stalls")) {
     view.disk_error = note.words();
-  // A recording usually shares its disk with the log, so the notes of a full disk may be lost.
-  if (note.kind() == traces::proto::NOTE_KIND_RECORDING_LOST && absl::StrContains(note.words(), "space left") &&
-      view.recorded_micros != 0)
-    Observe(TroubleKind::kDiskError, id_, view.recorded_micros, kNoNode, note.words());
+    Observe(TroubleKind::kDiskError, id_, now_, kNoNode, view.disk_error);
+  }
+  // A recording usually shares its disk with the log, so the notes of a full or failing disk may be lost.
+  if (note.kind() == traces::proto::NOTE_KIND_RECORDING_LOST && view.recorded_micros != 0) {
+    if (absl::StrContains(note.words(), "space left") || absl::StrContains(note.words(), "Input/output error")) {
+      Observe(TroubleKind::kDiskError, id_, view.recorded_micros, kNoNode, note.words());
+    } else {
+      ObserveOnce(TroubleKind::kError, view.recorded_micros, now_, note.words());
+    }
+  }
+  if (const auto logged = runtime::LogNote::FromText(note.words())) {
+    (logged->is_error ? logged_errors_ : logged_warnings_).insert(logged->message);
+    if (logged->is_error) ObserveOnce(TroubleKind::kError, now_, now_, logged->message);
+  }
+  if (const auto refusal = runtime::RefusalNote::FromText(note.words())) TakeRefusal(*refusal);
   const auto summary = runtime::ServiceSummary::FromText(note.words());
   if (!summary.has_value()) return;
   if (summary->blocked_micros > unit_micros_ / 2) {
@@ -100,6 +109,18 @@ void Diagnosis::TakeNote(const traces::proto::Note& note, View& view) {
     Observe(TroubleKind::kStarved, id_, now_ - summary->blocked_micros);
   }
   if (10 * summary->queued > summary->calls) Observe(TroubleKind::kOverload, id_, now_ - unit_micros_);
+}
+
+void Diagnosis::TakeRefusal(const runtime::RefusalNote& refusal) {
+  // Clients retry after long pauses, and each attempt is no new trouble.
+  constexpr int64_t kPatience = 10;
+  const int64_t from_micros = now_ - unit_micros_;
+  const Trouble fresh{
+      .kind = TroubleKind::kRefusing, .member = id_, .period = runtime::Episode(from_micros), .detail = refusal.reason};
+  Trouble& trouble = refusals_.try_emplace({id_, refusal.reason}, fresh).first->second;
+  if (trouble.period.IsOverAt(from_micros, kPatience * unit_micros_)) Close(std::exchange(trouble, fresh));
+  trouble.period.Add(from_micros, now_);
+  trouble.refused_calls += refusal.calls;
 }
 
 void Diagnosis::TakeSample(const Sample& sample, bool is_finished) {
@@ -239,6 +260,7 @@ void Diagnosis::Close(Trouble trouble) {
 
 void Diagnosis::Finish() {
   for (auto& [key, trouble] : std::exchange(open_, {})) Close(std::move(trouble));
+  for (auto& [key, trouble] : std::exchange(refusals_, {})) Close(std::move(trouble));
   causes_ = FindCauses(std::move(observed_), unit_micros_);
   for (Trouble& cause : causes_) {
     if (cause.detail.empty() && end_micros_ - cause.period.until_micros < unit_micros_ / 2)

@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
 #include "runtime/timing/episode.h"
+#include "runtime/timing/recorded_notes.h"
 #include "runtime/timing/step_times.h"
 #include "sim/incident/incident.h"
 #include "sim/incident/series.h"
@@ -37,8 +39,10 @@ class Diagnosis {
   // Returns the end of the latest of the member's long stalls, or 0.
   int64_t StalledUntil(NodeId id) const;
   int64_t unit_micros() const { return unit_micros_; }
-  // Returns the total length of the gaps in the recordings, and the time at which they end.
-  int64_t gap_micros() const { return gap_micros_; }
+  // These return the distinct messages that the members have logged.
+  const std::set<std::string>& logged_errors() const { return logged_errors_; }
+  const std::set<std::string>& logged_warnings() const { return logged_warnings_; }
+  // Returns the time at which the recordings end.
   int64_t end_micros() const { return end_micros_; }
 
  private:
@@ -72,6 +76,7 @@ class Diagnosis {
   // Records that the current member's process did not run for a while.
   void ObserveStall(int64_t from_micros, int64_t until_micros);
   void TakeNote(const traces::proto::Note& note, View& view);
+  void TakeRefusal(const runtime::RefusalNote& refusal);
   void TakeSample(const Sample& sample, bool is_finished);
   void TakeReceived(const Message& message, const State& state);
   void TimeEntries(const Message& message, bool has_arrived);
@@ -96,7 +101,9 @@ class Diagnosis {
   std::map<Link, runtime::Episode> unheard_;  // These messages were sent since the last one arrived.
   std::map<std::tuple<TroubleKind, NodeId, NodeId>, Trouble> open_;
   std::map<Link, Transit> transits_;
-  int64_t gap_micros_ = 0;
+  std::map<std::pair<NodeId, std::string>, Trouble> refusals_;  // These are open too. The key has their reason.
+  std::set<std::string> logged_errors_;
+  std::set<std::string> logged_warnings_;
   int64_t end_micros_ = 0;
   std::vector<Trouble> observed_;
   std::vector<Trouble> causes_;

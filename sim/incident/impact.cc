@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <tuple>
+#include <functional>
+#include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "runtime/timing/recorded_notes.h"
 #include "runtime/timing/service_summary.h"
 #include "sim/incident/story.h"
 
@@ -28,18 +31,36 @@ int64_t LeaderlessMicros(const std::vector<Pause>& outages, int64_t from = 0, in
   return micros;
 }
 
-// Describes `cause` and the others that last for most of its period, since it often takes two to stop a cluster.
-std::string TextWithCompanions(const Trouble& cause, const std::vector<Trouble>& causes, const MemberNames& names) {
-  std::string text = TroubleText(cause, names);
-  for (const Trouble& other : causes) {
-    const int64_t common = std::min(cause.period.until_micros, other.period.until_micros) -
-                           std::max(cause.period.from_micros, other.period.from_micros);
-    const bool is_together = cause.is_length_unknown && other.is_length_unknown
-                                 ? common >= 0
-                                 : 2 * std::min(common, other.period.slow_micros) > cause.period.micros();
-    if (&other != &cause && is_together) absl::StrAppend(&text, "; and ", TroubleText(other, names));
+// Returns true if clients suffered, or there was no leader, while `cause` lasted.
+bool OverlapsOutage(const Trouble& cause, const Impact::Requests& requests, const std::vector<Pause>& outages,
+                    const std::optional<Collapse>& collapse, int64_t unit_micros) {
+  // Requests are counted when they end, which may be after their cause has.
+  const int64_t from = cause.period.from_micros, until = cause.period.until_micros + 2 * unit_micros;
+  return cause.kind == TroubleKind::kRefusing || cause.is_length_unknown || requests.failed.Over(from, until) > 0 ||
+         requests.slowest_micros.Over(from, until) > runtime::Baseline::Ceiling(unit_micros) ||
+         LeaderlessMicros(outages, from, until) > 0 ||
+         (collapse.has_value() && from < collapse->until_micros && cause.period.until_micros > collapse->from_micros);
+}
+
+// Returns text like ", from 03:12:04: A; and, from 03:12:09, B."
+std::string TroublesText(const std::vector<Trouble>& troubles, const MemberNames& names) {
+  std::string text, time;
+  for (const Trouble& trouble : troubles) {
+    const std::string before = std::exchange(time, TimeOfDayText(trouble.period.from_micros));
+    text += text.empty() ? ", from " + time + ": " : before == time ? "; and " : "; and, from " + time + ", ";
+    text += TroubleText(trouble, names);
   }
-  return text;
+  return text + ".";
+}
+
+// Returns the sentence that names the logged `messages`, after a space, or "" if there are none.
+std::string LoggedText(const char* level, const std::set<std::string>& messages) {
+  constexpr size_t kNamedMax = 8;
+  if (messages.empty()) return "";
+  const size_t named = std::min(messages.size(), kNamedMax);
+  const auto end = std::next(messages.begin(), static_cast<ptrdiff_t>(named));
+  return absl::StrCat(" The timeline has ", level, ": \"", absl::StrJoin(messages.begin(), end, "\", \""), "\"",
+                      named < messages.size() ? absl::StrCat(" and ", messages.size() - named, " more.") : ".");
 }
 
 std::string CollapseText(const Collapse& collapse) {
@@ -70,13 +91,20 @@ std::string BackgroundText(const Background& background, bool has_cause) {
 
 void Impact::Take(const Happened& happened) {
   if (happened.moment.kind == RecordedEventKind::kStep) return TakeStep(happened);
-  if (happened.moment.kind != RecordedEventKind::kNote) return open_[happened.member].clear();
-  const auto summary = runtime::ServiceSummary::FromText(happened.moment.note.words());
+  if (happened.moment.kind != RecordedEventKind::kNote) {
+    refused_.erase(happened.member);
+    return open_[happened.member].clear();
+  }
+  const std::string& words = happened.moment.note.words();
+  if (const auto refusal = runtime::RefusalNote::FromText(words); refusal.has_value() && refusal->calls > 0) {
+    errors_[refusal->reason] += refusal->calls;
+    refused_[happened.member] += refusal->calls;
+  }
+  const auto summary = runtime::ServiceSummary::FromText(words);
   if (!summary.has_value() || summary->calls == 0) return;
   Count(served_, happened.moment.time_micros, summary->calls, summary->failed, summary->slowest_micros);
-  if (summary->failed <= error_count_) return;
-  error_count_ = summary->failed;
-  error_ = summary->error;
+  const int64_t others = summary->failed - std::exchange(refused_[happened.member], 0);
+  if (others > 0 && !summary->error.empty()) errors_[summary->error] += others;
 }
 
 void Impact::TakeStep(const Happened& happened) {
@@ -99,38 +127,39 @@ void Impact::TakeStep(const Happened& happened) {
   }
 }
 
-const Trouble& Impact::LikelyCause(const Diagnosis& diagnosis, const std::vector<Pause>& outages,
-                                   const std::optional<Collapse>& collapse) const {
-  const int64_t unit = diagnosis.unit_micros();
-  return *std::ranges::max_element(diagnosis.causes(), {}, [&](const Trouble& cause) {
-    // Requests are counted when they end, which may be after their cause has.
-    const int64_t from = cause.period.from_micros, until = cause.period.until_micros + 2 * unit;
-    int64_t waited = std::max(requests().slowest_micros.Over(from, until), LeaderlessMicros(outages, from, until));
-    // A request waits for only a few syncs or messages, so these cannot explain any longer wait.
-    if (cause.kind >= TroubleKind::kSlowDisk) waited = std::min(waited, 4 * cause.period.worst_micros);
-    const bool has_collapsed =
-        collapse.has_value() && from < collapse->until_micros && cause.period.until_micros > collapse->from_micros;
-    return std::tuple(requests().failed.Over(from, until), cause.is_length_unknown, waited / unit, has_collapsed,
-                      cause.period.slow_micros);
-  });
+std::string Impact::RequestsText(bool is_partial) const {
+  constexpr size_t kErrorsMax = 3;
+  const int64_t ended = requests().ended.Over(), failed = requests().failed.Over();
+  if (ended == 0) return "No request was recorded.";
+  const std::string counted = absl::StrCat(ended, " requests", has_summaries() ? "" : " that reached Raft");
+  std::string text = failed > 0   ? absl::StrCat(failed, " of ", counted, " failed")
+                     : is_partial ? absl::StrCat("The recordings count ", counted, " and no failure")
+                                  : absl::StrCat("None of ", counted, " failed");
+  std::vector<std::pair<std::string, int64_t>> errors(errors_.begin(), errors_.end());
+  std::ranges::stable_sort(errors, std::greater(), [](const auto& error) { return error.second; });
+  for (size_t at = 0; at < std::min(errors.size(), kErrorsMax); ++at)
+    absl::StrAppend(&text, at == 0 ? " (" : "; ", errors[at].first);
+  if (!errors.empty()) text += errors.size() > kErrorsMax ? "; and other errors)" : ")";
+  return absl::StrCat(text, ", and the slowest took ", DurationText(requests().slowest_micros.Over()), ".");
 }
 
-Impact::Headline Impact::Summarize(const Diagnosis& diagnosis, const std::vector<Pause>& outages,
-                                   const Background& background) const {
+Impact::Headline Impact::Summarize(const Diagnosis& diagnosis, const Coverage& coverage,
+                                   const std::vector<Pause>& outages, const Background& background) const {
   const MemberNames& names = background.survey.names;
-  const int64_t ended = requests().ended.Over(), failed = requests().failed.Over();
-  const int64_t slowest = requests().slowest_micros.Over(), leaderless = LeaderlessMicros(outages);
-  const std::optional<Collapse> collapse =
-      FindCollapse(requests().ended, requests().slowest_micros, diagnosis.causes());
+  const std::vector<Trouble>& causes = diagnosis.causes();
+  const int64_t unit = diagnosis.unit_micros(), leaderless = LeaderlessMicros(outages);
+  const std::optional<Collapse> collapse = FindCollapse(requests().ended, requests().slowest_micros, causes);
+  const bool has_refused = std::ranges::contains(causes, TroubleKind::kRefusing, &Trouble::kind);
+  std::string unseen = coverage.Text(names, unit);
+  if (has_refused || std::ranges::any_of(causes, [](const Trouble& t) { return t.kind <= TroubleKind::kUnreachable; }))
+    unseen += " Requests that reached no member are not counted.";
+
   Headline headline;
-  headline.has_suffered = failed > 0 || collapse.has_value() ||
+  headline.is_partial = !unseen.empty() || !background.early_ends.empty();
+  headline.has_suffered = requests().failed.Over() > 0 || has_refused || collapse.has_value() ||
                           std::ranges::any_of(outages, &Pause::is_length_unknown) ||
-                          std::max(slowest, leaderless) > runtime::Baseline::Ceiling(diagnosis.unit_micros());
-  headline.impact = ended == 0 ? "No request was recorded."
-                               : absl::StrCat(failed == 0 ? "None" : absl::StrCat(failed), " of ", ended, " requests",
-                                              has_summaries() ? "" : " that reached Raft", " failed",
-                                              error_.empty() ? "" : " (" + error_ + ")", ", and the slowest took ",
-                                              DurationText(slowest), ".");
+                          std::max(requests().slowest_micros.Over(), leaderless) > runtime::Baseline::Ceiling(unit);
+  headline.impact = RequestsText(headline.is_partial);
   if (collapse.has_value()) headline.impact += CollapseText(*collapse);
   if (std::ranges::any_of(outages, &Pause::is_length_unknown)) {
     absl::StrAppend(&headline.impact, " There was no leader for ", kUnknownTime, ".");
@@ -139,24 +168,32 @@ Impact::Headline Impact::Summarize(const Diagnosis& diagnosis, const std::vector
     absl::StrAppend(&headline.impact, " There was no leader for ", is_bound ? "at most " : "", DurationText(leaderless),
                     outages.size() > 1 ? " in all." : ".");
   }
-  if (diagnosis.gap_micros() > 0)
-    absl::StrAppend(&headline.impact, " What happened during ", DurationText(diagnosis.gap_micros()),
-                    " of gaps in the recordings is not counted.");
-  if (absl::StrContains(error_, "database space exceeded")) {
-    headline.cause = "Likely cause: the store had reached its quota.";
-  } else if (!diagnosis.causes().empty()) {
-    const Trouble& cause = LikelyCause(diagnosis, outages, collapse);
-    headline.cause = absl::StrCat(headline.has_suffered ? "Likely cause" : "Meanwhile", ", from ",
-                                  TimeOfDayText(cause.period.from_micros), ": ",
-                                  TextWithCompanions(cause, diagnosis.causes(), names), ".");
-    if (cause.kind <= TroubleKind::kUnreachable) headline.cause += " Requests that reached no member are not counted.";
-  } else if (headline.has_suffered && !outages.empty()) {
-    headline.cause = "Likely cause: " + CauseText(*std::ranges::max_element(outages, {}, &Pause::micros), names) + ".";
-  } else {
-    headline.cause = "Up to their end at " + TimeOfDayText(diagnosis.end_micros()) +
-                     ", the recordings show no trouble with a member, a disk or a link.";
+  headline.impact += unseen;
+
+  std::vector<Trouble> overlapping, others;
+  for (const Trouble& cause : causes) {
+    const bool overlaps = headline.has_suffered && OverlapsOutage(cause, requests(), outages, collapse, unit);
+    (overlaps ? overlapping : others).push_back(cause);
   }
-  headline.cause += BackgroundText(background, headline.has_suffered || !diagnosis.causes().empty());
+  overlapping = JoinRepeated(overlapping);
+  const std::string logged =
+      LoggedText("errors", diagnosis.logged_errors()) + LoggedText("warnings", diagnosis.logged_warnings());
+  std::string& text = headline.cause;
+  if (!overlapping.empty()) {
+    text = (overlapping.size() == 1 ? "Likely cause" : "Likely causes") + TroublesText(overlapping, names);
+  } else if (headline.has_suffered && !outages.empty()) {
+    text = "Likely cause: " + CauseText(*std::ranges::max_element(outages, {}, &Pause::micros), names) + ".";
+  } else if (headline.has_suffered) {
+    text = "The recorded steps do not show the cause.";
+  } else if (causes.empty()) {
+    text = "Up to their end at " + TimeOfDayText(diagnosis.end_micros()) +
+           (headline.is_partial || !logged.empty()
+                ? ", the recorded steps of Raft show no fault, but they are not the whole picture."
+                : ", the recordings show no trouble with a member, a disk or a link.");
+  }
+  if (!others.empty())
+    text += (text.empty() ? "Meanwhile" : " At other times") + TroublesText(JoinRepeated(others), names);
+  text += logged + BackgroundText(background, headline.has_suffered || !causes.empty() || !logged.empty());
   return headline;
 }
 

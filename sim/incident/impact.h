@@ -6,12 +6,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "sim/incident/background.h"
 #include "sim/incident/collapse.h"
+#include "sim/incident/coverage.h"
 #include "sim/incident/diagnosis.h"
 #include "sim/incident/leadership.h"
 #include "sim/incident/series.h"
@@ -34,22 +34,23 @@ class Impact {
   // A Headline has a few sentences in each field.
   struct Headline {
     bool has_suffered = false;
+    bool is_partial = false;  // The recordings may miss requests or faults, as the text says.
     std::string impact;
     std::string cause;
   };
-  Headline Summarize(const Diagnosis& diagnosis, const std::vector<Pause>& outages, const Background& background) const;
+  Headline Summarize(const Diagnosis& diagnosis, const Coverage& coverage, const std::vector<Pause>& outages,
+                     const Background& background) const;
 
  private:
   void TakeStep(const Happened& happened);
-  // Returns the cause during which the clients suffered most. Requires: there is one.
-  const Trouble& LikelyCause(const Diagnosis& diagnosis, const std::vector<Pause>& outages,
-                             const std::optional<Collapse>& collapse) const;
+  // Returns the sentence that counts the requests, and lists the errors of those that failed.
+  std::string RequestsText(bool is_partial) const;
 
   Requests served_;
   Requests in_cores_;
   std::map<size_t, std::map<RequestId, int64_t>> open_;  // Holds the times at which each member's requests began.
-  std::string error_;                                    // This is from the summary with the most failures.
-  int64_t error_count_ = 0;
+  std::map<std::string, int64_t> errors_;                // Counts the failed requests by their error.
+  std::map<size_t, int64_t> refused_;                    // Counts the refused calls of each member's next summary.
 };
 
 }  // namespace lockstep::sim

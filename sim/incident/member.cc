@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/step.h"
+#include "runtime/timing/recorded_notes.h"
 #include "sim/invariant.h"
 #include "traces/convert.h"
 #include "traces/recording_digest.h"
@@ -73,10 +74,15 @@ void Member::FindNext() {
   next_.cluster = file_.cluster();
   next_.election_timeout_micros = file_.election_timeout_micros();
   next_.heartbeat_micros = file_.heartbeat_micros();
+  next_.minor_version = minor_version_;
 }
 
 // Reads one record. Returns true if it produced the next event, which is then in next_.
 bool Member::ReadRecord() {
+  if (held_note_.has_value()) {
+    TakeNote(*std::exchange(held_note_, std::nullopt));
+    return true;
+  }
   at_ = 0;
   const auto more = reader_.Next(&record_);
   if (!more.ok()) {
@@ -99,6 +105,16 @@ bool Member::ReadRecord() {
     return coming_.has_value() || next_.kind == RecordedEventKind::kLost;
   }
   if (record_.has_note()) {
+    // A process that exits at once writes its last notes into a file without a state.
+    constexpr int64_t kUnwrittenMicros = 1'000'000;
+    if (std::exchange(awaits_state_, false) && !is_lost_ && step_micros_.has_value() &&
+        record_.note().now_micros() - *step_micros_ > kUnwrittenMicros &&
+        record_.note().words() != runtime::kStuckNote) {
+      held_note_ = record_.note();
+      Lose("the last steps before the member's exit were not written");
+      next_.is_damage = false;
+      return true;
+    }
     TakeNote(record_.note());
     return true;
   }
@@ -122,12 +138,15 @@ bool Member::ReadRecord() {
 
 void Member::TakeHeader() {
   file_ = record_.header().recording();
+  minor_version_ = record_.header().minor_version();
+  awaits_state_ = true;
   wall_offset_ = file_.wall_millis() * 1000 - file_.now_micros();
   if (!std::exchange(has_header_, true)) header_ = record_.header();
   stints_of_files_.push_back(kNoStint);
 }
 
 void Member::TakeState(const traces::proto::State& from) {
+  awaits_state_ = false;
   absl::StatusOr<State> state = traces::FromProto(from);
   if (!state.ok()) return Lose(absl::StrCat(reader_.Place(), ": ", std::string(state.status().message())));
   const bool goes_on = !is_lost_ && !is_stopped_ && state->start == state_.start && file_.steps() == step_;

@@ -49,10 +49,11 @@ struct RecordedEvent {
   bool is_whole = false;
   // For kLost, this is true if the recording file may lack more than the unwritten tail that a crash would lose.
   bool is_damage = false;
-  // These three fields describe the member's current process, and are set for every kind of event.
+  // These four fields describe the member's current process, and are set for every kind of event.
   uint64_t cluster = 0;
   int64_t election_timeout_micros = 0;  // The timeout is 0 if the recording does not state it.
   int64_t heartbeat_micros = 0;         // So is this interval.
+  uint32_t minor_version = 0;           // This is the version of the recording's format.
 };
 
 // A Difference describes where the replay of the Raft core differs from the recording.
@@ -133,6 +134,9 @@ class Member {
   std::optional<State> coming_;  // Holds the node state that the next kStart or kResume event loads.
   uint64_t coming_step_ = 0;
   traces::proto::Recording file_;  // Holds the Recording message of the latest file header.
+  uint32_t minor_version_ = 0;
+  bool awaits_state_ = false;                     // The latest file header has not been followed by a state.
+  std::optional<traces::proto::Note> held_note_;  // This follows the next event.
   EffectSink effects_;
   uint64_t step_ = 0;
   int64_t wall_offset_ = 0;            // Adding this to an input's timestamp gives Unix time.

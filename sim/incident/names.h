@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "core/types.h"
 
@@ -21,6 +22,12 @@ class MemberNames {
   std::string Label(NodeId id) const { return ToString(id) + (names_.contains(id) ? " (" + names_.at(id) + ")" : ""); }
   // Returns text like "member 2 (berlin)".
   std::string Of(NodeId id) const { return "member " + Label(id); }
+  // Returns text like "member 2" or "members 1, 2 and 3". Requires: `ids` are distinct.
+  std::string OfAll(const std::vector<NodeId>& ids) const {
+    std::string text = ids.size() == 1 ? "member" : "members";
+    for (const NodeId id : ids) text += (id == ids.front() ? " " : id == ids.back() ? " and " : ", ") + Label(id);
+    return text;
+  }
 
  private:
   std::map<NodeId, std::string> names_;

@@ -132,6 +132,7 @@ void Story::OnMoment(const Happened& happened) {
   }
   diagnosis_.Take(happened);
   lines_.Prolong(view_->id, diagnosis_.StalledUntil(view_->id));
+  coverage_.Take(happened);
   impact_.Take(happened);
   if (const std::optional<ForcedRestart> restart = forced_.Take(happened)) ReportForced(*restart);
   if (!forced_.IsAbandoned(happened.moment.cluster)) {
@@ -331,8 +332,11 @@ void Story::ReportNote(const traces::proto::Note& note) {
       return AddLine("unknown", "was not recorded for a while before this" + why);
     default:
       if (runtime::ServiceSummary::FromText(note.words()).has_value() ||
+          runtime::RefusalNote::FromText(note.words()).has_value() ||
           runtime::NameNote::FromText(note.words()).has_value() || note.words() == runtime::kStuckNote)
         return;
+      if (const auto logged = runtime::LogNote::FromText(note.words()))
+        return AddLine(logged->is_error ? "error" : "warning", note.words());
       AddLine("note", note.words());
   }
 }

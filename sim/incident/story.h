@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/incident/coverage.h"
 #include "sim/incident/diagnosis.h"
 #include "sim/incident/forced_restart.h"
 #include "sim/incident/impact.h"
@@ -41,7 +42,7 @@ class Story final : public IncidentObserver {
   // These three are complete after OnEnd.
   const Diagnosis& diagnosis() const { return diagnosis_; }
   const Impact& impact() const { return impact_; }
-  Impact::Headline headline() const { return impact_.Summarize(diagnosis_, outages(), *background_); }
+  Impact::Headline headline() const { return impact_.Summarize(diagnosis_, coverage_, outages(), *background_); }
 
   uint64_t unknown_requests() const { return unknown_requests_; }
 
@@ -78,6 +79,7 @@ class Story final : public IncidentObserver {
   int64_t now_ = 0;
   Leadership leadership_;
   Diagnosis diagnosis_;
+  Coverage coverage_;
   Impact impact_;
   ForcedRestarts forced_;
   std::vector<ForcedRestart> forced_restarts_;

@@ -17,13 +17,14 @@ namespace {
 struct KindWords {
   const char* name;
   const char* label;
-  const char* sentence;  // The arguments are the member, the duration, the worst sample and the peers.
+  const char* sentence;  // The arguments are the member, the duration, the worst sample, the peers and the calls.
 };
 
 constexpr auto kKindWords = std::to_array<KindWords>({
     {"down", "down", "member $0 was down for $1"},
     {"paused", "paused", "member $0 was paused for $1: its process did not run"},
     {"throttled", "throttled", "member $0 was throttled for $1: its process ran only in short bursts"},
+    {"error", "error", "member $0 had an error, and neither responded nor was recorded for $1"},
     {"unreachable", "no response",
      "member $0 neither responded nor was recorded for $1: it was down, paused or cut off"},
     {"diskError", "cannot write", "the disk of member $0 was full or failed for $1"},
@@ -34,6 +35,7 @@ constexpr auto kKindWords = std::to_array<KindWords>({
     {"slowApply", "slow apply", "member $0 applied entries slowly for $1: a batch took up to $2"},
     {"slowLink", "slow link", "the network between member $0 and $3 was slow for $1: messages took up to $2"},
     {"overload", "overloaded", "member $0 was overloaded for $1: calls were refused, or waited long for their turn"},
+    {"refusing", "refusing", "member $0 refused $4 during $1"},
 });
 
 const KindWords& WordsOf(TroubleKind kind) { return kKindWords[static_cast<size_t>(kind)]; }
@@ -44,7 +46,8 @@ int64_t Overlap(const runtime::Episode& a, const runtime::Episode& b, int64_t sl
 }
 
 bool CanExplain(const Trouble& cause, const Trouble& effect) {
-  if (cause.kind >= effect.kind) return false;
+  if (cause.kind >= effect.kind || effect.kind == TroubleKind::kDiskError || effect.kind == TroubleKind::kRefusing)
+    return false;
   // Calls queue up behind any trouble. Overload in turn makes a member short of CPU.
   if (effect.kind == TroubleKind::kOverload) return cause.kind != TroubleKind::kStarved;
   if (!effect.Involves(cause.member)) return false;
@@ -129,6 +132,30 @@ void FindThrottling(std::vector<Trouble>& observed, int64_t unit_micros) {
   }
 }
 
+// Puts each silence down to an error that its member has recorded at that time: one of its disk, or one of `errors`.
+void BlameRecordedErrors(std::vector<Trouble>& troubles, const std::vector<Trouble>& errors, int64_t unit_micros) {
+  for (size_t at = troubles.size(); at-- > 0;) {
+    Trouble& silence = troubles[at];
+    if (silence.kind != TroubleKind::kUnreachable) continue;
+    const auto is_at_silence = [&](const Trouble& error) {
+      return error.member == silence.member && error.period.from_micros <= silence.period.until_micros + unit_micros &&
+             error.period.until_micros >= silence.period.from_micros - 2 * unit_micros;
+    };
+    const auto disk = std::ranges::find_if(
+        troubles, [&](const Trouble& other) { return other.kind == TroubleKind::kDiskError && is_at_silence(other); });
+    if (disk != troubles.end()) {
+      if (silence.period.until_micros > disk->period.until_micros + 2 * unit_micros)
+        absl::StrAppend(&disk->detail, disk->detail.empty() ? "" : "; ", "then it neither responded nor was recorded");
+      disk->period.from_micros = std::min(disk->period.from_micros, silence.period.from_micros);
+      disk->period.until_micros = std::max(disk->period.until_micros, silence.period.until_micros);
+      troubles.erase(troubles.begin() + static_cast<ptrdiff_t>(at));
+    } else if (const auto error = std::ranges::find_if(errors, is_at_silence); error != errors.end()) {
+      silence.kind = TroubleKind::kError;
+      silence.detail = error->detail;
+    }
+  }
+}
+
 }  // namespace
 
 const char* ToString(TroubleKind kind) { return WordsOf(kind).name; }
@@ -137,37 +164,53 @@ const char* LabelOf(TroubleKind kind) { return WordsOf(kind).label; }
 bool Trouble::Involves(NodeId id) const { return id == member || std::ranges::contains(peers, id); }
 
 std::string TroubleText(const Trouble& trouble, const MemberNames& names) {
-  std::string peers = trouble.peers.size() == 1 ? "member" : "members";
-  for (const NodeId peer : trouble.peers)
-    absl::StrAppend(&peers,
-                    peer == trouble.peers.front()  ? " "
-                    : peer == trouble.peers.back() ? " and "
-                                                   : ", ",
-                    names.Label(peer));
-  std::string text = absl::Substitute(absl::string_view(WordsOf(trouble.kind).sentence), names.Label(trouble.member),
-                                      trouble.is_length_unknown ? kUnknownTime : DurationText(trouble.period.micros()),
-                                      DurationText(trouble.period.worst_micros), peers);
+  std::string length = trouble.is_length_unknown ? kUnknownTime : DurationText(trouble.period.micros());
+  if (trouble.periods > 1) absl::StrAppend(&length, " in ", trouble.periods, " periods");
+  const int64_t calls = trouble.refused_calls;
+  std::string text =
+      absl::Substitute(absl::string_view(WordsOf(trouble.kind).sentence), names.Label(trouble.member), length,
+                       DurationText(trouble.period.worst_micros), names.OfAll(trouble.peers),
+                       calls == 0 ? "clients" : absl::StrCat(calls, calls == 1 ? " request" : " requests"));
   if (!trouble.detail.empty()) absl::StrAppend(&text, " (", trouble.detail, ")");
   return trouble.has_cost_leadership ? text + ", and it gave up leadership because of its disk" : text;
+}
+
+std::vector<Trouble> JoinRepeated(const std::vector<Trouble>& troubles) {
+  std::vector<Trouble> joined;
+  for (const Trouble& trouble : troubles) {
+    const auto first = std::ranges::find_if(joined, [&](const Trouble& other) {
+      return other.kind == trouble.kind && other.member == trouble.member && other.peers == trouble.peers &&
+             other.detail == trouble.detail;
+    });
+    if (first == joined.end()) {
+      joined.push_back(trouble);
+      continue;
+    }
+    ++first->periods;
+    first->period.until_micros += trouble.period.micros();
+    first->period.worst_micros = std::max(first->period.worst_micros, trouble.period.worst_micros);
+    first->has_cost_leadership |= trouble.has_cost_leadership;
+    first->is_length_unknown |= trouble.is_length_unknown;
+    first->refused_calls += trouble.refused_calls;
+  }
+  return joined;
 }
 
 std::vector<Trouble> FindCauses(std::vector<Trouble> observed, int64_t unit_micros) {
   FindThrottling(observed, unit_micros);
   std::ranges::stable_sort(observed, {},
                            [](const Trouble& trouble) { return std::pair(trouble.kind, -trouble.period.micros()); });
-  std::vector<Trouble> unexplained, causes, links;
+  std::vector<Trouble> errors, unexplained, causes, links;
   for (Trouble& trouble : observed) {
-    if (!IsExplained(trouble, unexplained, unit_micros)) unexplained.push_back(std::move(trouble));
+    if (trouble.kind == TroubleKind::kError) {
+      errors.push_back(std::move(trouble));
+    } else if (!IsExplained(trouble, unexplained, unit_micros)) {
+      unexplained.push_back(std::move(trouble));
+    }
   }
-  // A member that cannot write neither responds nor records. Its silence has explained that of its links by now.
-  const auto is_silenced_by_disk = [&](const Trouble& silence) {
-    return silence.kind == TroubleKind::kUnreachable && std::ranges::any_of(unexplained, [&](const Trouble& disk) {
-             return disk.kind == TroubleKind::kDiskError && disk.member == silence.member &&
-                    4 * Overlap(disk.period, silence.period, unit_micros) > 3 * silence.period.micros();
-           });
-  };
+  // A member's silence has explained that of its links by now.
+  BlameRecordedErrors(unexplained, errors, unit_micros);
   for (const Trouble& trouble : unexplained) {
-    if (is_silenced_by_disk(trouble)) continue;
     std::vector<Trouble>& list = trouble.peers.empty() ? causes : links;
     list.push_back(trouble);
   }

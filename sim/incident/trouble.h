@@ -18,6 +18,7 @@ enum class TroubleKind : uint8_t {
   kDown,
   kPaused,
   kThrottled,    // The process runs only in short bursts.
+  kError,        // The member is unreachable, and has recorded an error just before or after that.
   kUnreachable,  // The member does not respond, and is not recorded at that time.
   kDiskError,    // The disk is full, or fails.
   kStalledDisk,
@@ -27,6 +28,7 @@ enum class TroubleKind : uint8_t {
   kSlowApply,
   kSlowLink,
   kOverload,
+  kRefusing,  // The member refuses requests, for the reason in `detail`.
 };
 
 // Returns a machine-readable name, such as "stalledDisk".
@@ -47,6 +49,8 @@ struct Trouble {
   std::string detail = {};
   bool has_cost_leadership = false;  // The member handed over or stepped down meanwhile.
   bool is_length_unknown = false;    // The trouble lasted longer than `period`, but no clock has measured it.
+  int64_t refused_calls = 0;
+  size_t periods = 1;  // If there are several, `period` begins with the first, and is as long as all together.
 
   bool Involves(NodeId id) const;
 };
@@ -54,8 +58,12 @@ struct Trouble {
 // Returns text like "the disk of member 3 stalled for 10.02 s".
 std::string TroubleText(const Trouble& trouble, const MemberNames& names);
 
+// Returns `troubles`, with those that differ only in their time joined into one.
+std::vector<Trouble> JoinRepeated(const std::vector<Trouble>& troubles);
+
 // Returns the causes among `observed`, in the order of time. It drops the troubles that others explain, such as the
-// silence of a member that is down. It joins a series of short pauses, and the links that have a member in common.
+// silence of a member that is down, but none that a member has recorded as an error or a refusal. It joins a series of
+// short pauses, and the links that have a member in common. An observed kError counts only if it explains a silence.
 std::vector<Trouble> FindCauses(std::vector<Trouble> observed, int64_t unit_micros);
 
 }  // namespace lockstep::sim

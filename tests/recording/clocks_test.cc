@@ -355,7 +355,7 @@ TEST(GapTest, AGapInTheLeadersRecordingIsNoStall) {
   const std::vector<std::string> files = traces::RecordingFiles(paths[ticker.leader - 1]).value();
   for (size_t at = 1; at + 1 < files.size(); ++at) std::filesystem::remove(files[at]);
   const Story story = StoryOf(paths);
-  EXPECT_GT(story.diagnosis().gap_micros(), 2 * kTimeout);
+  EXPECT_TRUE(absl::StrContains(story.headline().impact, " s of gaps in the recordings")) << story.headline().impact;
   EXPECT_TRUE(story.diagnosis().causes().empty()) << story.headline().cause;
 }
 

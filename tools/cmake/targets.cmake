@@ -152,6 +152,11 @@ lockstep_generated(lockstep.runtime.recording.make_core_build
     core/rpc_code.h core/snapshot.cc core/snapshot.h core/stalled_peers.cc core/stalled_peers.h core/start.cc
     core/start.h core/state.h core/step.cc core/step.h core/storage.cc core/storage.h core/transfer.cc core/transfer.h
     core/types.cc core/types.h core/varint.h)
+lockstep_library(lockstep.runtime.timing.timing
+  DIRECTORY runtime/timing
+  SOURCES recorded_notes.cc service_summary.cc step_times.cc
+  PARTS 1
+  LINKS absl::strings lockstep.core.core lockstep.runtime.runtime)
 lockstep_protos(lockstep.traces.core_proto
   PROTOS traces/core.proto
   LINKS lockstep.runtime.protos.protos)
@@ -167,11 +172,11 @@ lockstep_library(lockstep.traces.traces
     lockstep.traces.core_proto lockstep.traces.trace_proto)
 lockstep_library(lockstep.runtime.recording.recording
   DIRECTORY runtime/recording
-  SOURCES recorder.cc ring.cc ring_writer.cc shared_recorder.cc
+  SOURCES log_notes.cc recorder.cc ring.cc ring_writer.cc shared_recorder.cc
   PARTS 2
   LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.driver.driver
-    lockstep.runtime.recording.make_core_build lockstep.runtime.runtime lockstep.traces.trace_proto
-    lockstep.traces.traces pkg:protobuf)
+    lockstep.runtime.recording.make_core_build lockstep.runtime.runtime lockstep.runtime.timing.timing
+    lockstep.traces.trace_proto lockstep.traces.traces pkg:protobuf)
 lockstep_library(lockstep.runtime.posix.threads
   DIRECTORY runtime/posix
   SOURCES thread_primitives.cc threads.cc
@@ -192,11 +197,6 @@ lockstep_library(lockstep.runtime.storage.stamp.stamp
   SOURCES node_stamps.cc stamp.cc
   PARTS 1
   LINKS absl::strings lockstep.runtime.runtime)
-lockstep_library(lockstep.runtime.timing.timing
-  DIRECTORY runtime/timing
-  SOURCES recorded_notes.cc service_summary.cc step_times.cc
-  PARTS 1
-  LINKS absl::strings lockstep.core.core lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
   SOURCES addresses.cc disk_space.cc event_logger.cc former_members.cc id_probe.cc incarnation.cc member_ids.cc
@@ -511,15 +511,15 @@ lockstep_library(lockstep.server.kv.local_client
   LINKS lockstep.server.kv.kv lockstep.server.member.member lockstep.server.rpc.services)
 lockstep_library(lockstep.server.member.posix.posix
   DIRECTORY server/member/posix
-  SOURCES backup_path.cc certificates.cc memory_limit.cc posix_environment.cc recording_page.cc tcp_networks.cc
-    watchdog.cc
+  SOURCES backup_path.cc certificates.cc last_words.cc memory_limit.cc posix_environment.cc recording_page.cc
+    tcp_networks.cc watchdog.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.kvsm.disk.disk lockstep.runtime.descriptors.descriptors
-    lockstep.runtime.limits.limits lockstep.runtime.node.node lockstep.runtime.posix.posix lockstep.runtime.runtime
-    lockstep.runtime.timing.timing lockstep.server.etcd.files.imports lockstep.server.etcd.restore.restore
-    lockstep.server.http.http lockstep.server.member.member lockstep.server.member.settings
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.traces.traces pkg:libcrypto
-    pkg:libssl)
+  LINKS absl::statusor absl::str_format absl::strings lockstep.kvsm.disk.disk lockstep.runtime.descriptors.descriptors
+    lockstep.runtime.limits.limits lockstep.runtime.node.node lockstep.runtime.posix.posix
+    lockstep.runtime.recording.recording lockstep.runtime.runtime lockstep.runtime.timing.timing
+    lockstep.server.etcd.files.imports lockstep.server.etcd.restore.restore lockstep.server.http.http
+    lockstep.server.member.member lockstep.server.member.settings lockstep.server.telemetry.telemetry
+    lockstep.server.zookeeper.files.files lockstep.traces.traces pkg:libcrypto pkg:libssl)
 lockstep_library(lockstep.server.embed.server_loop
   DIRECTORY server/embed
   SOURCES loader.cc server_loop.cc server_options.cc
@@ -1310,9 +1310,9 @@ lockstep_library(lockstep.cli.isolation.isolation
     lockstep.sim.own.own lockstep.sim.run lockstep.sim.sim lockstep.sim.stacks.stacks lockstep.traces.traces)
 lockstep_library(lockstep.sim.incident.incident
   DIRECTORY sim/incident
-  SOURCES answers.cc background.cc bounds.cc collapse.cc common_time.cc diagnosis.cc excerpt.cc forced_restart.cc
-    impact.cc incident.cc leadership.cc member.cc order.cc reenactment.cc schedule.cc stalls.cc story.cc
-    story_lines.cc survey.cc trouble.cc window.cc
+  SOURCES answers.cc background.cc bounds.cc collapse.cc common_time.cc coverage.cc diagnosis.cc excerpt.cc
+    forced_restart.cc impact.cc incident.cc leadership.cc member.cc order.cc reenactment.cc schedule.cc stalls.cc
+    story.cc story_lines.cc survey.cc trouble.cc window.cc
   PARTS 1
   LINKS absl::flat_hash_map absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
     lockstep.runtime.timing.timing lockstep.sim.recording.recording lockstep.sim.run lockstep.sim.script.script

@@ -38,7 +38,7 @@
       role.bar = add(roles, 'div', {className: role.kind, title: role.kind});
     }
     addBars(roles, own.filter((item) => item.kind === 'leader'));
-    const troubles = own.filter((item) => item.kind === 'trouble');
+    const troubles = own.filter((item) => item.kind !== 'leader');
     for (const label of new Set(troubles.map((item) => item.label))) addBars(addLane(label), troubles.filter((item) => item.label === label));
     addCharts(name);
   }
@@ -152,7 +152,8 @@
 
   const violation = items.find((item) => item.kind === 'violation');
   const [verdict, mood] = violation ? [violation.label, 'bad'] : data.headline.hasSuffered ? ['clients were affected', 'bad'] :
-    items.some((item) => item.kind === 'trouble') ? ['degraded', 'open'] : ['healthy', 'good'];
+    items.some((item) => item.kind === 'trouble' || item.kind === 'error') ? ['degraded', 'open'] :
+    items.some((item) => item.kind === 'warning') ? ['warnings', 'open'] : data.headline.isPartial ? ['partly recorded', 'open'] : ['healthy', 'good'];
   Object.assign(byId('badge'), {textContent: verdict, className: 'badge ' + mood});
   byId('impact').textContent = data.headline.impact;
   byId('cause').textContent = violation ? violation.text : data.headline.cause;

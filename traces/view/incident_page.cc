@@ -9,7 +9,10 @@ namespace lockstep::traces::view {
 std::string IncidentPage(const std::string& name, const Timeline& timeline) {
   nlohmann::ordered_json data = {
       {"title", name}, {"from", timeline.from}, {"until", timeline.until}, {"facts", timeline.facts}};
-  data["headline"] = {{"hasSuffered", timeline.has_suffered}, {"impact", timeline.impact}, {"cause", timeline.cause}};
+  data["headline"] = {{"hasSuffered", timeline.has_suffered},
+                      {"isPartial", timeline.is_partial},
+                      {"impact", timeline.impact},
+                      {"cause", timeline.cause}};
   for (const char* const list : {"items", "spans", "tracks"}) data[list] = nlohmann::ordered_json::array();
   for (const Timeline::Span& span : timeline.spans)
     data["spans"].push_back({{"lane", span.lane}, {"kind", span.role}, {"from", span.from}, {"until", span.until}});

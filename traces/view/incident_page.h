@@ -13,7 +13,7 @@ namespace lockstep::traces::view {
 // All times are Unix times in microseconds.
 struct Timeline {
   struct Item {
-    std::string kind;  // This is "leader", "outage", "trouble", "gap" or "violation".
+    std::string kind;  // This is "leader", "outage", "trouble", "warning", "error", "gap" or "violation".
     std::string lane, label, text;
     int64_t from = 0, until = 0;
     int64_t steps_from = 0, steps_until = 0;  // The item links to the steps of this period.
@@ -32,6 +32,7 @@ struct Timeline {
   };
   int64_t from = 0, until = 0;
   bool has_suffered = false;
+  bool is_partial = false;  // The recordings may miss requests or faults.
   std::string impact, cause;
   std::vector<Span> spans;
   std::vector<Track> tracks;
