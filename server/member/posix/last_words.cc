@@ -1,10 +1,12 @@
 #include "server/member/posix/last_words.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <span>
 
 #include "absl/strings/str_format.h"
-#include "runtime/posix/folders.h"
 #include "runtime/recording/recorder.h"
 #include "traces/frame.h"
 #include "traces/recording_reader.h"
@@ -35,7 +37,13 @@ absl::Status RecordLastWords(SystemCalls& calls, const Clock& clock, const std::
     add(traces::proto::NOTE_KIND_OTHER, line.ToText());
   add(traces::proto::NOTE_KIND_FAILED, logged.back().message);
   if (!status.ok()) return status;
-  return ReplaceFile(calls, directory, absl::StrFormat("%012d%s", recording.file(), traces::kRecordingSuffix), bytes);
+  // The file is not synced, because failing syncs may be the reason for the exit.
+  const std::string path = absl::StrFormat("%s/%012d%s", directory, recording.file(), traces::kRecordingSuffix);
+  const int fd = calls.Open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (fd < 0) return ErrnoStatus(errno, path, "create");
+  if (calls.Write(fd, bytes.data(), bytes.size()) < 0) status = ErrnoStatus(errno, path, "write");
+  calls.Close(fd);
+  return status;
 }
 
 }  // namespace lockstep::runtime
