@@ -207,5 +207,28 @@ TEST_F(RecorderTest, EachStartHasAFileOfItsOwn) {
   EXPECT_EQ(Read(), (Found{"h", "s", "n1", "10", "n2", "h", "s", "n1", "5", "n2"}));
 }
 
+TEST_F(RecorderTest, AFloodOfWarningsTakesLittleRoomAndHidesNoOtherKind) {
+  Begin(1 << 20);
+  for (int i = 0; i < 10'000; ++i) recorder_->Log({false, "client " + std::to_string(i) + " is slow"});
+  recorder_->Log({true, "the disk smokes"});
+  End();
+  EXPECT_LT(DiskBytes(), 2'000u);
+  const std::string bytes = disk_.Content(disk_.Paths().back());
+  EXPECT_TRUE(bytes.contains("logs an error: the disk smokes"));
+  EXPECT_TRUE(bytes.contains(LogNote::ForLeftOut(10'000 - LogNotes::kNotesPerKind).ToText()));
+}
+
+TEST_F(RecorderTest, AnErrorThatIsLoggedDuringASuspensionIsRecordedAfterIt) {
+  Begin(1 << 20);
+  faults_.write = absl::InternalError("broken");
+  TakeMany(300);
+  ASSERT_FALSE(recorder_->status().ok());
+  recorder_->Log({true, "the disk smokes"});
+  faults_.write = absl::OkStatus();
+  TakeMany(2'000);
+  End();
+  EXPECT_TRUE(disk_.Content(disk_.Paths().back()).contains("logs an error: the disk smokes -- logged: 1s earlier"));
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

@@ -94,6 +94,22 @@ TEST(NameNoteTest, KeepsItsRecordedFormAndAnyName) {
     EXPECT_EQ(NameNote::FromText(text), std::nullopt) << text;
 }
 
+TEST(LogNoteTest, KeepsItsRecordedForm) {
+  const LogNote warning{false, "slow sync", "took: 2s"}, error{true, "disk error"};
+  EXPECT_EQ(warning.ToText(), "logs a warning: slow sync -- took: 2s");
+  EXPECT_EQ(error.ToText(), "logs an error: disk error");
+  for (const LogNote& note : {warning, error}) EXPECT_EQ(LogNote::FromText(note.ToText()), note);
+  EXPECT_EQ(LogNote::FromText("logs"), std::nullopt);
+}
+
+TEST(RefusalNoteTest, KeepsItsRecordedForm) {
+  const RefusalNote note{7, "no password"};
+  EXPECT_EQ(note.ToText(), "refused 7 calls: no password");
+  EXPECT_EQ(RefusalNote::FromText(note.ToText()), note);
+  for (const char* text : {"", "refused 7", "refused -1 calls: a", "refused 7 votes: a"})
+    EXPECT_EQ(RefusalNote::FromText(text), std::nullopt) << text;
+}
+
 TEST(ServiceSummaryTest, KeepsItsRecordedForm) {
   const ServiceSummary summary{9, 2, 1, 700, 5, "no leader"};
   EXPECT_EQ(summary.ToText(), "served calls=9 failed=2 queued=1 slowest-us=700 blocked-us=5 error=no leader");

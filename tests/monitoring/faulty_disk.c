@@ -1,5 +1,5 @@
-// A process that preloads this library has a disk that is slow, stalled, hung or full while a file exists whose
-// path is $DISK_FAULT with that suffix.
+// A process that preloads this library has a disk that is slow, stalled, hung, full or failing while a file exists
+// whose path is $DISK_FAULT with that suffix.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -24,6 +24,8 @@ static void Delay(void) {
   if (Has("slow")) usleep(700000);
   while (Has("stalled") || Has("hung")) usleep(10000);
 }
+
+static int Fails(void) { return Has("failing") && (errno = EIO); }
 
 // A hung disk does not answer even the calls that write nothing, as a network file system without its server.
 static void HangAt(const char* path) {
@@ -64,11 +66,12 @@ int io_uring_queue_init(unsigned entries, void* ring, unsigned flags) { return -
 
 int fdatasync(int fd) {
   Delay();
-  return (int)syscall(SYS_fdatasync, fd);
+  return Fails() ? -1 : (int)syscall(SYS_fdatasync, fd);
 }
 
 ssize_t pwritev2(int fd, const struct iovec* parts, int count, off_t offset, int flags) {
   if (flags != 0) Delay();
+  if (flags != 0 && Fails()) return -1;
   if (!Has("full")) return syscall(SYS_pwritev2, fd, parts, count, offset, 0L, flags);
   errno = ENOSPC;
   return -1;

@@ -12,10 +12,11 @@ namespace {
 
 class ClusterWithFault final : public Cluster {
  public:
-  ClusterWithFault(World& world, const LongFault& fault)
+  ClusterWithFault(World& world, const std::vector<LongFault>& faults)
       : world_(world),
-        fault_(fault),
-        real_(MakeStackCluster(world, MakeMapApplication(world.commands, world.scenario.session_ttl_millis))) {}
+        real_(MakeStackCluster(world, MakeMapApplication(world.commands, world.scenario.session_ttl_millis))) {
+    for (const LongFault& fault : faults) faults_.push_back({fault});
+  }
 
   Servers& servers() override { return real_->servers(); }
   Wires& wires() override { return real_->wires(); }
@@ -25,34 +26,38 @@ class ClusterWithFault final : public Cluster {
   void Handle(const QueuedEvent& event) override { real_->Handle(event); }
 
   void MoreFaults() override {
-    const bool is_on = world_.now >= fault_.from && world_.now < fault_.until;
-    if (fault_.kind == TroubleKind::kThrottled) return Throttle(is_on);
-    if (std::exchange(is_on_, is_on) == is_on) return;
-    Server& server = servers()[fault_.server - 1];
-    for (uint32_t number = 1; number <= world_.scenario.servers; ++number) {
-      if (fault_.kind == TroubleKind::kDown && (fault_.is_blackout || number == fault_.server))
-        is_on ? servers()[number - 1].Crash() : servers()[number - 1].Start();
-    }
-    if (fault_.kind == TroubleKind::kPaused) is_on ? server.Pause() : server.Resume();
-    if (fault_.kind == TroubleKind::kLostLink)
-      wires().Cut(is_on ? LinkSet::Both(Only(fault_.server), fault_.peers) : LinkSet(), 0, 0);
-    if (fault_.kind == TroubleKind::kStalledDisk && is_on) server.StallDisk(fault_.until);
-    if (fault_.kind == TroubleKind::kSlowDisk && is_on) server.SlowDisk(fault_.until);
-    if (fault_.kind == TroubleKind::kDiskError && is_on) server.FillDisk(fault_.until);
+    for (Injected& injected : faults_) Inject(injected);
   }
 
  private:
-  void Throttle(bool is_on) {
-    const bool pauses = is_on && ++calls_ % fault_.cycle != 0;
-    Server& server = servers()[fault_.server - 1];
-    if (std::exchange(is_on_, pauses) != pauses) pauses ? server.Pause() : server.Resume();
+  struct Injected {
+    LongFault fault;
+    bool is_on = false;
+    int64_t calls = 0;
+  };
+
+  void Inject(Injected& injected) {
+    const LongFault& fault = injected.fault;
+    const bool is_throttled = fault.kind == TroubleKind::kThrottled;
+    const bool is_on =
+        world_.now >= fault.from && world_.now < fault.until && (!is_throttled || ++injected.calls % fault.cycle != 0);
+    if (std::exchange(injected.is_on, is_on) == is_on) return;
+    Server& server = servers()[fault.server - 1];
+    for (uint32_t number = 1; number <= world_.scenario.servers; ++number) {
+      if (fault.kind == TroubleKind::kDown && (fault.is_blackout || number == fault.server))
+        is_on ? servers()[number - 1].Crash() : servers()[number - 1].Start();
+    }
+    if (fault.kind == TroubleKind::kPaused || is_throttled) is_on ? server.Pause() : server.Resume();
+    if (fault.kind == TroubleKind::kLostLink)
+      wires().Cut(is_on ? LinkSet::Both(Only(fault.server), fault.peers) : LinkSet(), 0, 0);
+    if (fault.kind == TroubleKind::kStalledDisk && is_on) server.StallDisk(fault.until);
+    if (fault.kind == TroubleKind::kSlowDisk && is_on) server.SlowDisk(fault.until);
+    if (fault.kind == TroubleKind::kDiskError && is_on) server.FillDisk(fault.until);
   }
 
   World& world_;
-  const LongFault fault_;
   const std::unique_ptr<Cluster> real_;
-  bool is_on_ = false;
-  int64_t calls_ = 0;
+  std::vector<Injected> faults_;
 };
 
 }  // namespace
@@ -75,9 +80,13 @@ Scenario QuietScenario(uint64_t seed) {
 }
 
 std::string RunWithFault(const Scenario& scenario, const LongFault& fault, Observer& observer) {
+  return RunWithFaults(scenario, {fault}, observer);
+}
+
+std::string RunWithFaults(const Scenario& scenario, const std::vector<LongFault>& faults, Observer& observer) {
   Choices choices = Choices::Seeded(scenario.seed);
   World world(scenario, choices, &observer, {.refinement = false, .history = false});
-  ClusterWithFault cluster(world, fault);
+  ClusterWithFault cluster(world, faults);
   return Simulation(world, cluster).Run().violation.value_or(Violation()).evidence;
 }
 

@@ -1,10 +1,11 @@
-// RunWithFault simulates a quiet cluster that suffers one long fault, or none.
+// RunWithFault simulates a quiet cluster that suffers one long fault, several, or none.
 #ifndef LOCKSTEP_TESTS_RECORDING_FAULTED_RUN_H_
 #define LOCKSTEP_TESTS_RECORDING_FAULTED_RUN_H_
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "sim/incident/trouble.h"
 #include "sim/links.h"
@@ -26,8 +27,9 @@ struct LongFault {
 };
 
 Scenario QuietScenario(uint64_t seed);
-// Returns the evidence of a violation, or an empty string.
+// These return the evidence of a violation, or an empty string.
 std::string RunWithFault(const Scenario& scenario, const LongFault& fault, Observer& observer);
+std::string RunWithFaults(const Scenario& scenario, const std::vector<LongFault>& faults, Observer& observer);
 
 }  // namespace lockstep::sim
 

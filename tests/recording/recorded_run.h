@@ -59,6 +59,8 @@ class RecordedRun final : public Observer {
   // Stops the recorders, writes the recordings below `directory`, and returns the members' directories.
   std::vector<std::string> Save(const std::string& directory);
   int64_t first_start_micros() const { return first_start_micros_; }
+  // Requires: the member runs.
+  runtime::Recorder& RecorderOf(uint32_t number) { return *members_.at(number).recorder; }
   const Steps& StepsOf(uint32_t number) const { return members_.at(number).steps; }
 
  private:
