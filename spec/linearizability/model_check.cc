@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <new>
+#include <numeric>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -72,6 +73,70 @@ VerifiedAnswer CheckCalls(std::span<const Call> calls, std::span<const uint32_t>
   } catch (const std::bad_alloc&) {
     return {{.decision = Decision::kExhausted}};
   }
+}
+
+std::optional<Impasse> FindImpasse(std::span<const Call> calls, std::span<const uint32_t> alike, Model& model,
+                                   Position event, Meter& meter) {
+  std::vector<Call> responses;
+  for (const Call& call : calls) {
+    if (call.complete != kNever && call.complete <= event) responses.push_back(call);
+  }
+  if (responses.empty()) return std::nullopt;
+  std::ranges::sort(responses, {}, &Call::complete);
+
+  // The first `good` responses have an order, and the first `bad` have none. An event that an engine names is usually
+  // the first impossible one. Without such an event, a bisection finds it.
+  Impasse impasse;
+  size_t good = 0;
+  for (size_t bad = responses.size(); good + 1 < bad;) {
+    const size_t count = event != kNever ? bad - 1 : (good + bad) / 2;
+    const Position end = responses[count - 1].complete;
+    std::vector<Call> begun(calls.begin(), std::ranges::lower_bound(calls, end, {}, &Call::invoke));
+    for (Call& call : begun) {
+      if (call.complete > end) call = {call.id, call.invoke};
+    }
+    VerifiedAnswer answer = CheckCalls(begun, alike.first(std::min(alike.size(), begun.size())), model, meter);
+    if (answer.decision == Decision::kExhausted) return std::nullopt;
+    if (answer.decision == Decision::kLinearizable) {
+      good = count;
+      impasse.order = std::move(answer.order);
+      continue;
+    }
+    event = answer.event;
+    const auto after = std::ranges::upper_bound(responses, std::min(event, end), {}, &Call::complete);
+    bad = static_cast<size_t>(after - responses.begin());
+  }
+  impasse.stuck = responses[good].id;
+  return impasse;
+}
+
+Meter MeterForImpasse(const Meter& meter, size_t calls) {
+  constexpr uint64_t kStepsMin = 2'000'000;
+  return meter.Part(kStepsMin + 2 * meter.steps() + kFirstStepsPerCall * calls);
+}
+
+std::optional<size_t> CheckInTurns(std::span<const size_t> sizes, Meter& meter,
+                                   const std::function<Decision(size_t part, Meter& meter)>& check) {
+  std::vector<size_t> open(sizes.size());
+  std::iota(open.begin(), open.end(), size_t{0});
+  std::optional<size_t> given_up;
+  for (uint64_t steps_per_call = kFirstStepsPerCall; !open.empty() && !meter.exhausted(); steps_per_call *= 4) {
+    std::vector<size_t> undecided;
+    for (const size_t part : open) {
+      const uint64_t share = open.size() == 1 ? UINT64_MAX : steps_per_call * sizes[part];
+      Meter turn = meter.Part(share);
+      const Decision decision = check(part, turn);
+      meter.Spend(turn.steps());
+      if (decision == Decision::kNotLinearizable) return part;
+      if (decision == Decision::kExhausted && turn.steps() >= share) {
+        undecided.push_back(part);
+      } else if (decision != Decision::kLinearizable && !given_up.has_value()) {
+        given_up = part;
+      }
+    }
+    open = std::move(undecided);
+  }
+  return open.empty() ? given_up : open.front();
 }
 
 }  // namespace lockstep::linearizability

@@ -3,12 +3,16 @@
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_MODEL_CHECK_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_MODEL_CHECK_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <span>
 
 #include "absl/status/status.h"
 #include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
+#include "spec/linearizability/impasse.h"
 #include "spec/linearizability/model.h"
 #include "spec/linearizability/state_frontier.h"
 
@@ -26,6 +30,23 @@ absl::Status VerifyCalls(std::span<const Call> calls, Model& model, const Order&
 // is the index of the previous identical optional call, or UINT32_MAX if there is none. `alike` may be empty if no
 // identical calls are known. Requires: `calls` are in order of invocation.
 VerifiedAnswer CheckCalls(std::span<const Call> calls, std::span<const uint32_t> alike, Model& model, Meter& meter);
+
+// Finds the first response that no order explains, and an order that explains those before it. Returns nullopt if the
+// budget ends first. Requires: as for CheckCalls, and the calls are not linearizable up to `event`, which is a
+// completion or kNever.
+std::optional<Impasse> FindImpasse(std::span<const Call> calls, std::span<const uint32_t> alike, Model& model,
+                                   Position event, Meter& meter);
+// Returns a meter for FindImpasse that keeps it from taking much longer than the check, which `meter` has counted.
+Meter MeterForImpasse(const Meter& meter, size_t calls);
+
+// Each independent part of a history first gets this many steps for each of its calls.
+inline constexpr uint64_t kFirstStepsPerCall = 256;
+
+// Checks independent parts of a history in turns, so that a slow one cannot use up the budget before a violation in
+// another is found. Part i has sizes[i] calls, and `check` starts it afresh in each turn. Returns a part that is not
+// linearizable, or else one that is undecided, or nullopt if all are linearizable.
+std::optional<size_t> CheckInTurns(std::span<const size_t> sizes, Meter& meter,
+                                   const std::function<Decision(size_t part, Meter& meter)>& check);
 
 }  // namespace lockstep::linearizability
 

@@ -11,10 +11,12 @@
 //     OwnHistory<Lock, Call, bool> history;
 //     const OperationId first = history.Invoke({.client = 1});
 //     history.Complete(first, true);
-//     if (history.Check().verdict == Verdict::kNotLinearizable) ...
+//     const OwnVerdict verdict = history.Check();
+//     if (verdict.verdict == Verdict::kNotLinearizable) std::cout << history.Explain(verdict);
 //
 // The order of the calls to Invoke and Complete is the real-time order. An operation that is never completed may have
 // taken effect at any time after its invocation, or never. The check uses the generic engines of check.h.
+// own_model.h says what a model needs. An OwnHistory is not thread-safe.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_OWN_HISTORY_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_OWN_HISTORY_H_
 
@@ -22,8 +24,11 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
+#include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -32,6 +37,8 @@
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/check.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/impasse.h"
+#include "spec/linearizability/own_model.h"
 
 namespace lockstep::linearizability {
 
@@ -39,10 +46,13 @@ struct OwnVerdict {
   Verdict verdict = Verdict::kUnknown;
   Order order;  // For kLinearizable, this order explains all results.
   // For kNotLinearizable, `event` is the first event that no order explains, if known. Events are numbered from 0.
+  // In a partitioned history, it is the first such event of one key.
   Position event = kNever;
   // The verdict is kUnknown with this error if the order that was found fails when it is replayed. A model whose Apply
   // is not deterministic can cause that.
   absl::Status error = absl::OkStatus();
+  // For kNotLinearizable, this is the longest order that works, unless it was too hard to find.
+  std::optional<Impasse> impasse = std::nullopt;
 };
 
 // A Span holds the positions of an operation's invocation and completion. `complete` is kNever if there was no
@@ -63,19 +73,37 @@ class NumberedStates {
 OwnVerdict CheckSpans(std::span<const Span> spans, NumberedStates& states, const Budget& budget,
                       const Expired* expired = nullptr);
 
-// A model needs two methods. Apply(operation, result) applies the operation to the state and returns true if it can
-// have had that result. Apply(operation) applies an operation that received no response.
-template <typename State, typename Operation, typename Result>
-concept OwnModel = std::regular<State> && requires(State state, const Operation& operation, const Result& result) {
-  { state.Apply(operation, result) } -> std::convertible_to<bool>;
-  state.Apply(operation);
-};
+namespace internal {
+
+// Implements OwnHistory::Check. `keys` is empty, or has the key of each span.
+OwnVerdict CheckOwn(std::span<const Span> spans, std::span<const std::string> keys, StateList& states,
+                    const Budget& budget);
+// Implements OwnHistory::Report. `describe` returns one of `states` in words.
+OwnReport ReportOwn(std::span<const Span> spans, const OwnVerdict& verdict, Labeler label, StateList& states,
+                    const std::function<std::string(uint32_t)>& describe);
+
+}  // namespace internal
 
 template <typename State, typename Operation, typename Result>
 requires OwnModel<State, Operation, Result>
 class OwnHistory {
  public:
   explicit OwnHistory(State initial = State()) : initial_(std::move(initial)) {}
+
+  // Gives each key its own copy of the initial state, and checks the keys separately. That is much faster if operations
+  // on different keys overlap. `key_of` is a function or a member, such as &Put::key, that maps an operation to an
+  // integer or a string.
+  template <std::invocable<const Operation&> KeyOf>
+  void PartitionBy(KeyOf key_of) {
+    key_of_ = [key_of = std::move(key_of)](const Operation& operation) {
+      const auto& key = std::invoke(key_of, operation);
+      if constexpr (std::is_integral_v<std::remove_cvref_t<decltype(key)>>) {
+        return std::to_string(key);
+      } else {
+        return std::string(key);
+      }
+    };
+  }
 
   // Records an invocation and returns the operation's id. Ids count from 0.
   OperationId Invoke(Operation operation) {
@@ -90,44 +118,45 @@ class OwnHistory {
   }
 
   const Operation& operation(OperationId id) const { return calls_[id].operation; }
+  std::span<const Span> spans() const { return spans_; }
+  // Returns the key of each operation, or nothing if the history is not partitioned.
+  std::vector<std::string> Keys() const {
+    std::vector<std::string> keys;
+    for (size_t id = 0; key_of_ && id < calls_.size(); ++id) keys.push_back(key_of_(calls_[id].operation));
+    return keys;
+  }
 
+  // Decides the history. If no operations overlap and each has one next state, this copies the state a few times for
+  // each operation. `budget.bytes` counts sizeof(State) for a state, and not the memory that it allocates.
   OwnVerdict Check(const Budget& budget = {}) const {
-    States states(*this);
-    return CheckSpans(spans_, states, budget);
+    States states(initial_, calls_);
+    return internal::CheckOwn(spans_, Keys(), states, budget);
+  }
+
+  // Returns why the history is not linearizable, or "" for another verdict. States, operations and results appear as
+  // their operator<< prints them, if they have one. Requires: Check returned `verdict` for this history as it is now.
+  std::string Explain(const OwnVerdict& verdict) const { return JoinLines(Report(verdict).lines); }
+
+  // Returns what Explain and MakePage (report/own_page.h) show. The report refers to this history.
+  OwnReport Report(const OwnVerdict& verdict) const {
+    const auto label = [this](OperationId id) {
+      const auto& [operation, result] = calls_[id];
+      const std::string request = internal::Printed(operation);
+      const std::string response = result.has_value() ? internal::Printed(*result) : "no response";
+      return (request.empty() ? "?" : request) + " -> " + (response.empty() ? "?" : response);
+    };
+    States states(initial_, calls_);
+    return internal::ReportOwn(spans_, verdict, label, states,
+                               [&states](uint32_t state) { return internal::Printed(states[state]); });
   }
 
  private:
-  struct Call {
-    Operation operation;
-    std::optional<Result> result;
-  };
-
-  class States final : public NumberedStates {
-   public:
-    explicit States(const OwnHistory& history) : history_(history), states_{history.initial_} {}
-    std::optional<uint32_t> Next(uint32_t state, OperationId id) override {
-      State next = states_[state];
-      const Call& call = history_.calls_[id];
-      if (!call.result.has_value()) {
-        next.Apply(call.operation);
-      } else if (!next.Apply(call.operation, *call.result)) {
-        return std::nullopt;
-      }
-      // Search backwards, because recent states are the most likely to match.
-      const auto known = std::find(states_.rbegin(), states_.rend(), next);
-      if (known != states_.rend()) return static_cast<uint32_t>(states_.rend() - known - 1);
-      states_.push_back(std::move(next));
-      return static_cast<uint32_t>(states_.size() - 1);
-    }
-
-   private:
-    const OwnHistory& history_;
-    std::vector<State> states_;
-  };
+  using States = internal::TypedStateList<State, Operation, Result>;
 
   State initial_;
+  std::function<std::string(const Operation&)> key_of_;
   std::vector<Span> spans_;
-  std::vector<Call> calls_;
+  std::vector<internal::OwnCall<Operation, Result>> calls_;
   Position events_ = 0;
 };
 
