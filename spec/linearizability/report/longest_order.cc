@@ -8,8 +8,8 @@
 
 namespace lockstep::linearizability::report {
 
-std::optional<PartialOrder> LongestOrder(const History& history, const Semantics& semantics,
-                                         const CheckResult& result) {
+std::optional<DescribedImpasse> LongestOrder(const History& history, const Semantics& semantics,
+                                             const CheckResult& result) {
   if (result.verdict != Verdict::kNotLinearizable || result.conflict.empty() || semantics.model == ModelKind::kMutex)
     return std::nullopt;
   const Partition partition(history, semantics);
@@ -26,7 +26,7 @@ std::optional<PartialOrder> LongestOrder(const History& history, const Semantics
   std::ranges::sort(responses, {}, [&](OperationId id) { return history.operation(id).complete; });
 
   // A bisection finds the first response that is impossible. The `good` responses before it are possible.
-  PartialOrder longest{.initial = InitialOf(semantics, history.operation(ids[0]).key)};
+  DescribedImpasse longest;
   size_t good = 0;
   for (size_t bad = responses.size(); good + 1 < bad;) {
     const size_t count = (good + bad) / 2;
@@ -53,12 +53,15 @@ std::optional<PartialOrder> LongestOrder(const History& history, const Semantics
     }
   }
   longest.stuck = responses[good];
-  Value state = longest.initial;
+  Value state = InitialOf(semantics, history.operation(ids[0]).key);
+  std::vector<Value> states = {state};
   for (const OperationId id : longest.order) {
     const std::optional<Access> access = AccessOf(semantics, history.operation(id), id);
     if (access && access->writes) state = access->set;
-    longest.states.push_back(state);
+    states.push_back(state);
   }
+  for (const Value value : std::span(states).last(std::min(states.size(), DescribedImpasse::kStepsMax + 1)))
+    longest.states.push_back(history.values().ToString(value));
   return longest;
 }
 

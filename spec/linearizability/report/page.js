@@ -25,7 +25,7 @@ const invoke = new Float64Array(n), end = new Float64Array(n), head = new Uint8A
 const process = new Uint32Array(n), details = new Uint32Array(n), lane = new Uint32Array(n);
 const KIND = 31, FAILED = 1, UNKNOWN = 2;
 const outcome = (i) => head[i] >> 5;
-const who = (i) => meta.processes[process[i]] ?? 'process ' + process[i];
+const who = (i) => meta.processes[process[i]] ?? meta.actor + ' ' + process[i];
 (function decode() {
   let position = meta.firstPosition;
   for (let i = 0; i < n; ++i) {
@@ -69,6 +69,7 @@ const SHORT = {'compare-and-set': 'cas', transaction: 'txn', 'delete-range': 'de
 const FULL = 0, BAR = 1, NARROW = 2;
 function label(i, d, length) {
   const name = meta.kinds[head[i] & KIND];
+  if (name === 'operation') return d.argument;  // A user-defined model has given the whole label.
   let text = length === FULL ? name : SHORT[name] || name;
   if (length === NARROW) text = text === 'cas' ? '' : text[0];
   const keyName = meta.keys[key[i]];
@@ -179,7 +180,8 @@ function readColors() {
   }
 }
 const GROUPS = {read: 'read', range: 'read', dequeue: 'read', write: 'write', append: 'write', add: 'write', enqueue: 'write',
-                delete: 'write', 'delete-range': 'write', 'compare-and-set': 'swap', transaction: 'swap', transfer: 'swap'};
+                delete: 'write', 'delete-range': 'write', 'compare-and-set': 'swap', transaction: 'swap', transfer: 'swap',
+                operation: 'read'};
 const colorOf = (i) => (outcome(i) === FAILED ? colors.failed : colors[GROUPS[meta.kinds[head[i] & KIND]] || 'other']);
 let pending = false;
 function redraw() {
@@ -579,7 +581,7 @@ function showTip(x, y) {
   }
   if (d.line) lines.push('line ' + d.line + (d.endLine ? ' and ' + d.endLine : ''));
   const step = meta.longest?.steps.find((one) => one.operation === i);
-  if (step) lines.push('leaves ' + step.state + ' in the longest order that works');
+  if (step?.state) lines.push('leaves ' + step.state + ' in the longest order that works');
   if (d.rev !== undefined) lines.push('log index ' + d.rev);
   if (offending.has(i)) {
     lines.push('one of the offending operations' +
@@ -731,21 +733,23 @@ function drawSteps(links) {
   });
 }
 if (meta.links.length) drawSteps(meta.links);
-// Lists the steps of the longest order that works, with the register's value between them.
+// Lists the steps of the longest order that works, with the state between them.
 function listLongest({omitted, before, steps, stuck}) {
   const heading = document.createElement('p'), strip = document.createElement('div');
   byId('longest').append(heading, strip);
   const add = (name, text) => Object.assign(strip.appendChild(document.createElement(name)), {textContent: text});
+  const fails = (i) => outcome(i) === FAILED && meta.kinds[head[i] & KIND] !== 'operation';
   const addStep = (i, mark) => Object.assign(
       add('button', clip(label(i, detail(i), BAR), 40) + mark), {onclick: () => showOperation(i), title: who(i)});
-  heading.textContent = 'The longest order that works, with the value after each step' +
+  const addState = (state) => { if (state) add('b', clip(state, 48)).title = state; };
+  heading.textContent = 'The longest order that works' + (before ? ', with the state after each step' : '') +
       (omitted ? ` (${omitted.toLocaleString('en')} earlier steps are not listed):` : ':');
-  add('b', clip(before, 24));
+  addState(before);
   for (const {operation, state} of steps) {
-    addStep(operation, outcome(operation) === FAILED ? ' fails →' : ' →');
-    add('b', clip(state, 24));
+    addStep(operation, fails(operation) ? ' fails →' : ' →');
+    addState(state);
   }
-  addStep(stuck, outcome(stuck) === FAILED ? ' cannot fail' : ' is impossible').className = 'stuck';
+  addStep(stuck, fails(stuck) ? ' cannot fail' : ' is impossible').className = 'stuck';
   strip.scrollLeft = strip.scrollWidth;
 }
 if (meta.longest) listLongest(meta.longest);
@@ -781,7 +785,7 @@ const legend = (style, text) => {
   span.append(box, text);
   byId('legend').append(span);
 };
-for (const [group, names] of swatches) legend('var(--' + group + ')', names.join(', '));
+for (const [group, names] of swatches) legend('var(--' + group + ')', [...new Set(names)].join(', '));
 const outcomes = new Set(head.map((h) => h >> 5));
 if (outcomes.has(FAILED)) legend('var(--failed)', 'failed');
 if (outcomes.has(UNKNOWN)) legend('linear-gradient(90deg, var(--faint), transparent)', 'outcome unknown');

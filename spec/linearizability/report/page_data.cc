@@ -1,14 +1,13 @@
 #include "spec/linearizability/report/page_data.h"
 
 #include <algorithm>
-#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "core/varint.h"
 
 namespace lockstep::linearizability::report {
 namespace {
@@ -18,7 +17,11 @@ constexpr int64_t kInlineMax = int64_t{1} << 48;  // integers that JavaScript's 
 constexpr size_t kTimesMax = 8'000'000;           // events with times, at most
 constexpr uint32_t kNoPoint = UINT32_MAX;
 
-void PutVarint(uint64_t value, std::string* out) { AppendVarint(*out, value); }
+// This does not use core/varint.h, because the checker's library needs nothing else of this repository.
+void PutVarint(uint64_t value, std::string* out) {
+  for (; value >= 0x80; value >>= 7) *out += static_cast<char>(value | 0x80);
+  *out += static_cast<char>(value);
+}
 
 uint64_t Zigzag(int64_t value) { return static_cast<uint64_t>(value) << 1 ^ static_cast<uint64_t>(value >> 63); }
 
@@ -101,7 +104,7 @@ std::vector<OperationId> Choose(const History& history, const CheckResult& resul
 
 class Packer {
  public:
-  Packer(const History& history, PageData* out) : history_(history), out_(*out) {}
+  Packer(const History& history, const Labeler& label, PageData* out) : history_(history), label_(label), out_(*out) {}
 
   void Pack(OperationId id, Position previous, const Point& point) {
     const Operation& op = history_.operation(id);
@@ -127,7 +130,10 @@ class Packer {
   void Flag(uint8_t flag) { rest_[0] = static_cast<char>(static_cast<uint8_t>(rest_[0]) | flag); }
 
   void Details(OperationId id, const Operation& op, const Point& point) {
-    if (op.kind == OperationKind::kTransaction) {
+    if (label_) {
+      Flag(1);
+      PutVarint(Text(label_(id)), &rest_);
+    } else if (op.kind == OperationKind::kTransaction) {
       Flag(1);
       const std::string words = history_.Describe(id);  // "process 3: transaction [...], unknown"
       const size_t open = words.find('[');
@@ -176,34 +182,28 @@ class Packer {
   }
 
   uint64_t Text(std::string text) {
-    if (text.size() > kTextMax) {
-      size_t cut = kTextMax;
-      while (cut > 0 && (static_cast<uint8_t>(text[cut]) & 0xC0) == 0x80) --cut;  // not within a character
-      const size_t left_out = text.size() - cut;
-      text.resize(cut);
-      absl::StrAppend(&text, "... (", left_out, " more)");
-    }
-    out_.values.push_back(std::move(text));
+    out_.values.push_back(Shortened(std::move(text)));
     return 2 * (out_.values.size() - 1) + 1;
   }
 
   const History& history_;
+  const Labeler& label_;
   PageData& out_;
   std::string rest_;  // of the record at hand, flags first
   absl::flat_hash_map<uint32_t, uint64_t> codes_;
 };
 
-void PackTimes(const format::HistoryFile& file, PageData* out) {
+void PackTimes(std::span<const int64_t> times, PageData* out) {
   const size_t end = size_t{out->first} + out->events;
-  if (file.times.size() < end || out->events > kTimesMax) return;
-  const auto begin = file.times.begin() + out->first;
+  if (times.size() < end || out->events > kTimesMax) return;
+  const auto begin = times.begin() + out->first;
   const auto told = std::find_if(begin, begin + out->events, [](int64_t time) { return time >= 0; });
   if (told == begin + out->events) return;
   out->has_times = true;
   int64_t last = *told;  // the first one counts as 0: JavaScript's numbers are too short for nanoseconds since 1970
   for (size_t position = out->first; position < end; ++position) {
     // Not told, or the clock went back: the same time as before.
-    const int64_t time = std::max(file.times[position], last);
+    const int64_t time = std::max(times[position], last);
     PutVarint(static_cast<uint64_t>(time - last), &out->records);
     last = time;
   }
@@ -211,18 +211,26 @@ void PackTimes(const format::HistoryFile& file, PageData* out) {
 
 }  // namespace
 
-PageData PackPage(const format::HistoryFile& file, const CheckResult& result, size_t operations_max) {
-  const History& history = file.history;
+std::string Shortened(std::string text) {
+  if (text.size() <= kTextMax) return text;
+  size_t cut = kTextMax;
+  while (cut > 0 && (static_cast<uint8_t>(text[cut]) & 0xC0) == 0x80) --cut;  // not within a character
+  const size_t left_out = text.size() - cut;
+  text.resize(cut);
+  absl::StrAppend(&text, "... (", left_out, " more)");
+  return text;
+}
+
+PageData PackPage(const History& history, const CheckResult& result, const PageContent& content) {
   PageData data;
   data.related = RelatedTo(history, result.conflict);
   std::vector<OperationId> marked = data.related;
   for (const ConflictItem& item : result.conflict) marked.push_back(item.id);
   std::sort(marked.begin(), marked.end());
-  data.ids = Choose(history, result, operations_max, marked);
+  data.ids = Choose(history, result, content.operations_max, marked);
   if (data.ids.empty()) return data;
-  data.longest = LongestOrder(history, file.semantics, result);
   std::vector<Order> orders = result.verdict == Verdict::kLinearizable ? result.orders : std::vector<Order>();
-  if (data.longest) orders = {data.longest->order};
+  if (content.longest) orders = {content.longest->order};
   const std::vector<Point> points = PointsOf(history, orders);
   data.first = history.operation(data.ids.front()).invoke;
   Position last = data.first;
@@ -233,13 +241,13 @@ PageData PackPage(const format::HistoryFile& file, const CheckResult& result, si
         std::max({last, op.invoke, op.complete == kNever ? op.invoke : op.complete, told == kNever ? op.invoke : told});
   }
   data.events = last - data.first + 1;
-  Packer packer(history, &data);
+  Packer packer(history, content.label, &data);
   Position previous = data.first;
   for (OperationId id : data.ids) {
     packer.Pack(id, previous, points.empty() ? Point{} : points[id]);
     previous = history.operation(id).invoke;
   }
-  PackTimes(file, &data);
+  PackTimes(content.times, &data);
   return data;
 }
 

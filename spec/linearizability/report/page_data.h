@@ -8,20 +8,18 @@
 //   result | point minus invoke, rank there | lines of invocation and completion | log index
 // where flags say which of the rest are there: 1 argument, 2 expected, 4 result, 8 point, 16 lines, 32 log index.
 // A value is 2 * zigzag(integer), or 2 * index + 1 into the table of texts. Behind the records lie the times, if any:
-// per event its time minus the previous one's, beginning with 0. Left to others: the page around it (page.h).
+// per event its time minus the previous one's, beginning with 0. Left to others: the page around it (drawing.h).
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_REPORT_PAGE_DATA_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_REPORT_PAGE_DATA_H_
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "spec/linearizability/check.h"
-#include "spec/linearizability/format/history_file.h"
-#include "spec/linearizability/report/longest_order.h"
+#include "spec/linearizability/report/page_content.h"
 
 namespace lockstep::linearizability::report {
 
@@ -32,14 +30,16 @@ struct PageData {
   std::vector<OperationId> related;  // the writes of what the offending operations answered, where that is one value
   Position first = 0;                // the first event shown
   Position events = 0;               // how many from there on
-  std::optional<PartialOrder> longest;  // This is set for a failing register.
   bool has_times = false;
   bool has_points = false;
 };
 
-// Packs the operations, at most about `operations_max` of them: those around the violation, or the first ones, and all
-// offending and related ones.
-PageData PackPage(const format::HistoryFile& file, const CheckResult& result, size_t operations_max);
+// Packs the operations, at most about `content.operations_max` of them: those around the violation, or the first ones,
+// and all offending and related ones.
+PageData PackPage(const History& history, const CheckResult& result, const PageContent& content);
+
+// Returns as much of `text` as a page shows of a value.
+std::string Shortened(std::string text);
 
 // The bytes as base64.
 std::string Base64(std::string_view bytes);

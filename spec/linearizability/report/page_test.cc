@@ -29,6 +29,10 @@ CheckResult Decide(const format::HistoryFile& file) {
   return *std::move(result);
 }
 
+PageData Pack(const format::HistoryFile& file, const CheckResult& result, size_t operations_max) {
+  return PackPage(file.history, result, ContentOf(file, result, {.operations_max = operations_max}));
+}
+
 std::string Event(int process, const std::string& type, const std::string& f, const std::string& value, int time) {
   return "{:process " + std::to_string(process) + " :type :" + type + " :f :" + f + " :value " + value + " :time " +
          std::to_string(time) + "}\n";
@@ -103,7 +107,7 @@ TEST(PageTest, HistoryTextIsNeverMarkup) {
 
 TEST(PageDataTest, RecordsHoldEveryOperation) {
   const auto file = Read(Stale("-3", "\"text\""));
-  const PageData data = PackPage(file, Decide(file), 100);
+  const PageData data = Pack(file, Decide(file), 100);
   EXPECT_EQ(data.first, 0u);
   EXPECT_EQ(data.events, 6u);
   ASSERT_EQ(data.values, std::vector<std::string>{"\"text\""});
@@ -133,20 +137,20 @@ TEST(PageDataTest, RecordsHoldEveryOperation) {
 
 TEST(PageDataTest, LinearizableHistoriesHavePoints) {
   const auto file = Read(Event(0, "invoke", "write", "1", 1) + Event(0, "ok", "write", "1", 2));
-  EXPECT_TRUE(PackPage(file, Decide(file), 100).has_points);
+  EXPECT_TRUE(Pack(file, Decide(file), 100).has_points);
 }
 
 TEST(PageDataTest, OfALongHistoryOnlyWhatIsNearTheViolationIsShown) {
   std::string text = Stale("1", "2");
   for (int i = 0; i < 200; ++i) text += Event(2, "invoke", "read", "nil", 99) + Event(2, "ok", "read", "2", 99);
   const auto file = Read(text);
-  const PageData data = PackPage(file, Decide(file), 20);
+  const PageData data = Pack(file, Decide(file), 20);
   EXPECT_EQ(data.ids.size(), 20u);
   EXPECT_EQ(data.ids.front(), 0u);
   EXPECT_EQ(data.related, std::vector<OperationId>{0});
   CheckResult late = Decide(file);
   late.conflict.back().id = 150;
-  const PageData around = PackPage(file, late, 20);
+  const PageData around = Pack(file, late, 20);
   EXPECT_TRUE(std::is_sorted(around.ids.begin(), around.ids.end()));
   EXPECT_EQ(std::count(around.ids.begin(), around.ids.end(), 1u), 1);  // offending, far away
   EXPECT_EQ(std::count(around.ids.begin(), around.ids.end(), 150u), 1);
@@ -155,7 +159,7 @@ TEST(PageDataTest, OfALongHistoryOnlyWhatIsNearTheViolationIsShown) {
 
 TEST(PageDataTest, EmptyHistory) {
   const auto file = Read("");
-  EXPECT_TRUE(PackPage(file, Decide(file), 20).ids.empty());
+  EXPECT_TRUE(Pack(file, Decide(file), 20).ids.empty());
   EXPECT_NE(MakePage(file, Decide(file), {}).find("\"operations\":0"), std::string::npos);
 }
 
