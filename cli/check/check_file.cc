@@ -397,7 +397,7 @@ class FileCheck {
     out_.basis = result->basis;
     out_.assumed = result->assumed;
     out_.ignored = result->ignored;
-    out_.explanation = OneLine(result->words);
+    out_.explanation = result->report.lines.empty() ? OneLine(result->words) : JoinLines(result->report.lines);
     if (result->verdict == Verdict::kUnknown && !result->words.empty()) out_.verdict = "unknown";
     const auto judge = [&](const Reading& doubt) -> absl::StatusOr<Judgement> {
       auto other = check(doubt.other);
@@ -407,13 +407,27 @@ class FileCheck {
     Doubts doubts{result->caveats, result->doubts, judge, source.text().size()};
     doubts.fit.is_vacuous = !WhyVacuous(result->basis).empty();
     const absl::Status status = Conclude(result->verdict, doubts);
-    if (!status.ok() || out_.status != CheckStatus::kViolated) return status;
+    if (!status.ok()) return status;
     const auto dissent = std::ranges::find_if(agreeing_, [&](const Reading& reading) {
+      if (out_.status != CheckStatus::kViolated) return false;
       const auto other = check(reading.other);
       return other.ok() && other->words != result->words;
     });
     if (dissent != agreeing_.end()) WithholdCounterexample(*dissent, doubts);
+    if (!options_.page.empty()) written_ = WriteDeclaredPage(source, *result);
     return status;
+  }
+
+  absl::Status WriteDeclaredPage(const Source& source, const linearizability::declared::DeclaredVerdict& result) const {
+    report::PageOptions page{.verdict = out_.verdict};
+    page.facts = {Counted(result.operations, "operation"), "model " + out_.model, Timing(out_)};
+    if (source.is_joined())
+      page.facts.emplace_back("lines are counted through all files, in the order of their names in the command");
+    if (!out_.reason.empty()) page.facts.push_back(out_.reason);
+    const Verdict shown = out_.status == CheckStatus::kUnknown ? Verdict::kUnknown : result.verdict;
+    const linearizability::OwnReport bare{.label = result.report.label};
+    return format::WriteFile(options_.page,
+                             report::MakePage(result.file, shown, shows_counterexample_ ? result.report : bare, page));
   }
 
   absl::Status CheckEtcdDirectory(const std::vector<std::string>& files) {

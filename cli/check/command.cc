@@ -402,14 +402,17 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
   arguments.files = WithWholeReports(arguments.files);
   const bool one_only = page->count() + certificate->count() + copy->count() > 0;
   const auto recordings = members == nullptr ? 0 : std::ranges::count_if(arguments.files, members->is_recording);
-  if (recordings > 0 || !arguments.model_file.empty()) {
-    const char* const what = recordings > 0 ? "recordings of members" : "a declared model";
-    if (one_only || arguments.report || arguments.consistency || (recordings > 0 && arguments.print_map)) {
-      std::fprintf(stderr,
-                   "lockstep check: --consistency, --html, --certificate, --write and --report do not work with %s\n",
-                   what);
-      return kUnusable;
-    }
+  if (recordings > 0 && (one_only || arguments.report || arguments.consistency || arguments.print_map)) {
+    std::fprintf(stderr,
+                 "lockstep check: --consistency, --html, --certificate, --write and --report do not work with "
+                 "recordings of members\n");
+    return kUnusable;
+  }
+  if (!arguments.model_file.empty() &&
+      (certificate->count() + copy->count() > 0 || arguments.report || arguments.consistency)) {
+    std::fprintf(stderr,
+                 "lockstep check: --consistency, --certificate, --write and --report do not work with a declared model\n");
+    return kUnusable;
   }
   if (certificate->count() > 0 &&
       arguments.consistency > linearizability::transactions::Consistency::kStrictSerializable) {

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
+#include <memory>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/declared/components.h"
+#include "spec/linearizability/declared/explanation.h"
 #include "spec/linearizability/declared/refutation.h"
 #include "spec/linearizability/declared/rule_machine.h"
 #include "spec/linearizability/format/custom_functions.h"
@@ -55,8 +58,9 @@ class Matcher final : public format::CustomFunctions {
     }
     const bool is_done = event.type == Event::Type::kOk;
     RuleCall& call = calls_[index];
-    call = {model_.MatchResponse(call.fitting, is_done, data, event.value), true};
+    RuleCall request = std::exchange(call, {model_.MatchResponse(call.fitting, is_done, data, event.value), true});
     DropScalarPatterns(event, &Rule::response_pattern, call);
+    if (call.fitting.empty()) unchecked_failures_[index] = std::move(request.fitting.front());
     // A failed operation had no effect. It constrains the state only if the model has a `fail` rule for it.
     if (!call.fitting.empty() || (!is_done && !model_.HasFailureRule(function))) return absl::OkStatus();
     return source.ErrorAt(event.offset,
@@ -73,6 +77,17 @@ class Matcher final : public format::CustomFunctions {
   const RuleCall& call(uint32_t index) const { return calls_[index]; }
   const std::string& function(uint32_t index) const { return *functions_[index]; }
 
+  // Returns a text such as "debit ['a' 70] -> ok".
+  std::string Label(uint32_t index) const {
+    const RuleCall& call = calls_[index];
+    if (call.fitting.empty()) return RequestInWords(model_, unchecked_failures_.at(index)) + " -> fail";
+    // Of several patterns, that with the most names shows the most.
+    const Fitting& shown =
+        *std::ranges::max_element(call.fitting, {}, [](const Fitting& one) { return one.locals.size(); });
+    return absl::StrCat(RequestInWords(model_, shown), " -> ",
+                        call.is_answered ? ResponseInWords(model_, shown) : "no response");
+  }
+
  private:
   // If the history parser finds no value field in an operation's input or output object, it uses the whole object
   // as the event's value. In that case, this function drops the rules whose pattern is a single variable, because
@@ -87,10 +102,12 @@ class Matcher final : public format::CustomFunctions {
   const bool uses_process_;
   std::vector<RuleCall> calls_;
   std::vector<const std::string*> functions_;
+  std::map<uint32_t, Fitting> unchecked_failures_;  // Holds the requests of the failures for which there is no rule.
 };
 
 // A Component holds a group of operations that share no state with any other group.
 struct Component {
+  std::vector<OperationId> ids;  // Holds the id in the history of each call.
   std::vector<const RuleCall*> rules;
   std::vector<Call> calls;
   std::vector<uint32_t> alike;
@@ -102,13 +119,16 @@ struct Finding {
   Decision decision = Decision::kExhausted;
   Position event = kNever;
   absl::Status error;
+  Order order;
+  size_t component = 0;  // A violation is in this one.
 };
 
 Finding CheckOnce(const DeclaredModel& model, Component& component, Guessing guessing, Meter& meter) {
   RuleMachine machine(model, component.rules, guessing, meter);
   for (Call& call : component.calls) call.read_only = call.complete != kNever && machine.ReadOnly(call.id);
-  const VerifiedAnswer answer = CheckCalls(component.calls, component.alike, machine, meter);
-  if (answer.decision != Decision::kNotLinearizable) return {answer.decision, kNever, answer.error};
+  VerifiedAnswer answer = CheckCalls(component.calls, component.alike, machine, meter);
+  if (answer.decision != Decision::kNotLinearizable)
+    return {answer.decision, kNever, answer.error, std::move(answer.order)};
   return {machine.is_incomplete() ? Decision::kInapplicable : answer.decision, answer.event, machine.error()};
 }
 
@@ -118,8 +138,6 @@ Finding CheckComponent(const DeclaredModel& model, Component& component, Meter& 
   Finding relaxed = CheckOnce(model, component, Guessing::kWildcard, meter);
   return relaxed.decision == Decision::kLinearizable ? guessed : relaxed;
 }
-
-constexpr uint64_t kFirstStepsPerCall = 256;
 
 // Reports a component whose result at `event` is impossible. A short search may find an earlier such event, or an error
 // in the model that explains it.
@@ -131,31 +149,32 @@ Finding Refuted(const DeclaredModel& model, Component& component, Position event
   return {Decision::kNotLinearizable, std::min(event, finding.event), std::move(finding.error)};
 }
 
-// Checks all components (independent groups of operations) in alternating time slices, so that a slow one cannot use up
-// the budget before a violation in another is found.
-Finding CheckComponents(const DeclaredModel& model, std::vector<Component> open, Meter& meter) {
-  for (Component& component : open) {
-    const Position event = FirstImpossibleResult(model, component.rules, component.calls);
-    if (event != kNever) return Refuted(model, component, event, meter);
-  }
-  Finding overall{Decision::kLinearizable};
-  for (uint64_t steps_per_call = kFirstStepsPerCall; !open.empty() && !meter.exhausted(); steps_per_call *= 4) {
-    std::vector<Component> undecided;
-    for (Component& component : open) {
-      const uint64_t share = open.size() == 1 ? UINT64_MAX : steps_per_call * component.calls.size();
-      Meter part = meter.Part(share);
-      Finding finding = CheckComponent(model, component, part);
-      meter.Spend(part.steps());
-      if (finding.decision == Decision::kNotLinearizable || absl::IsInternal(finding.error)) return finding;
-      if (finding.decision == Decision::kExhausted && part.steps() >= share) {
-        undecided.push_back(std::move(component));
-      } else if (finding.decision != Decision::kLinearizable) {
-        overall = std::move(finding);
-      }
+// Checks all components (independent groups of operations). If all are linearizable, sets *orders to their orders.
+Finding CheckComponents(const DeclaredModel& model, std::vector<Component>& components, Meter& meter,
+                        std::vector<Order>* orders) {
+  std::vector<size_t> sizes;
+  for (Component& component : components) {
+    if (const Position event = FirstImpossibleResult(model, component.rules, component.calls); event != kNever) {
+      Finding finding = Refuted(model, component, event, meter);
+      finding.component = sizes.size();
+      return finding;
     }
-    open = std::move(undecided);
+    sizes.push_back(component.calls.size());
   }
-  return open.empty() ? overall : Finding();
+  std::vector<Finding> findings(components.size());
+  const std::optional<size_t> failed = CheckInTurns(sizes, meter, [&](size_t i, Meter& turn) {
+    findings[i] = CheckComponent(model, components[i], turn);
+    findings[i].component = i;
+    return findings[i].decision;
+  });
+  for (const Finding& finding : findings) {
+    if (absl::IsInternal(finding.error)) return finding;
+  }
+  if (failed.has_value()) return findings[*failed];
+  for (size_t i = 0; i < components.size(); ++i) {
+    for (OperationId& id : orders->emplace_back(std::move(findings[i].order))) id = components[i].ids[id];
+  }
+  return {Decision::kLinearizable};
 }
 
 uint32_t IndexOf(const History& history, const Operation& op) {
@@ -179,6 +198,7 @@ std::vector<Component> Split(const DeclaredModel& model, const Matcher& matcher,
     std::map<std::vector<Fitting>, uint32_t> last_unanswered;
     for (const OperationId id : group) {
       const auto index = static_cast<uint32_t>(component.calls.size());
+      component.ids.push_back(static_cast<OperationId>(operations[id] - history.operations().data()));
       component.rules.push_back(rules[id]);
       component.calls.push_back({index, operations[id]->invoke, operations[id]->complete});
       component.alike.push_back(UINT32_MAX);
@@ -190,16 +210,60 @@ std::vector<Component> Split(const DeclaredModel& model, const Matcher& matcher,
   return components;
 }
 
-std::string Explain(const Matcher& matcher, const History& history, Position event) {
-  for (OperationId id = 0; event != kNever && id < history.size(); ++id) {
-    const Operation& op = history.operation(id);
-    if (op.complete != event) continue;
-    return absl::StrCat("up to line ", history.complete_line(id),
-                        " no order explains the answers: on that line, process ", history.ProcessName(op.process),
-                        " completes its ", matcher.function(IndexOf(history, op)), " of line ",
-                        history.invoke_line(id));
+// Returns the longest order that works, with the history's ids, unless that is too hard to find.
+std::optional<ExplainedImpasse> LongestOrder(const DeclaredModel& model, const Component& component, Position event,
+                                             const Meter& meter) {
+  Meter rest = MeterForImpasse(meter, component.calls.size());
+  for (const Guessing guessing : {Guessing::kCandidates, Guessing::kWildcard}) {
+    RuleMachine machine(model, component.rules, guessing, rest);
+    const std::optional<Impasse> impasse = FindImpasse(component.calls, component.alike, machine, event, rest);
+    if (!impasse.has_value()) break;
+    if (machine.is_incomplete()) continue;
+    ExplainedImpasse explained = Replay(model, component.rules, guessing, *impasse);
+    for (OperationId& id : explained.impasse.order) id = component.ids[id];
+    explained.impasse.stuck = component.ids[impasse->stuck];
+    return explained;
   }
-  return "no order explains all answers";
+  return std::nullopt;
+}
+
+// Adds the explanation of a violation in `component` to *report. `event` is impossible, or is kNever.
+void Explain(const DeclaredModel& model, const Matcher& matcher, const History& history, const Component& component,
+             Position event, const Meter& meter, OwnReport* report) {
+  std::optional<ExplainedImpasse> longest = LongestOrder(model, component, event, meter);
+  if (!longest.has_value() && event == kNever) {
+    report->lines = {{"no order explains all answers"}};
+    return;
+  }
+  const OperationId stuck =
+      longest ? longest->impasse.stuck : component.ids[std::ranges::find(component.calls, event, &Call::complete)->id];
+  const auto process = [&](OperationId id) { return history.ProcessName(history.operation(id).process); };
+  const auto placed = [&](OperationId id) {
+    return absl::StrCat("line ", history.invoke_line(id), ": process ", process(id), ": ", report->label(id));
+  };
+  report->stuck = stuck;
+  report->lines = {{absl::StrCat("up to line ", history.complete_line(stuck),
+                                 " no order explains the answers: on that line, process ", process(stuck),
+                                 " completes its ", matcher.function(IndexOf(history, history.operation(stuck))),
+                                 " of line ", history.invoke_line(stuck))}};
+  if (!longest.has_value()) {
+    report->lines.push_back({placed(stuck), stuck});
+    return;
+  }
+  std::ranges::move(ExplainImpasse(longest->impasse, placed), std::back_inserter(report->lines));
+  for (std::string& reason : longest->reasons) report->lines.push_back({std::move(reason)});
+  report->impasse = std::move(longest->impasse);
+}
+
+// The result keeps `matcher` alive, and does not refer to `history`.
+Labeler LabelerOf(std::shared_ptr<const Matcher> matcher, const History& history) {
+  std::vector<std::pair<uint32_t, Key>> operations;
+  for (const Operation& op : history.operations()) operations.emplace_back(IndexOf(history, op), op.key);
+  std::vector<std::string> prefixes;
+  for (Key key = 0; key < history.key_count(); ++key)
+    prefixes.push_back(history.key_name(key).empty() ? "" : absl::StrCat("key ", history.key_name(key), ": "));
+  return [matcher = std::move(matcher), operations = std::move(operations), prefixes = std::move(prefixes)](
+             OperationId id) { return prefixes[operations[id].second] + matcher->Label(operations[id].first); };
 }
 
 }  // namespace
@@ -223,7 +287,8 @@ absl::StatusOr<DeclaredVerdict> CheckDeclared(const Source& source, const format
         "--initial, --initial-of, --nil-read, --failed-cas and --missing-result describe built-in models; a declared "
         "model states such things in its own file");
   }
-  Matcher matcher(model);
+  const auto shared_matcher = std::make_shared<Matcher>(model);
+  Matcher& matcher = *shared_matcher;
   format::ReadOptions reading = options;
   reading.functions = &matcher;
   absl::StatusOr<format::HistoryFile> file = format::ReadHistory(source, reading);
@@ -252,18 +317,23 @@ absl::StatusOr<DeclaredVerdict> CheckDeclared(const Source& source, const format
   }
 
   Meter meter(budget, expired);
-  const Finding finding = CheckComponents(model, Split(model, matcher, history, per_key), meter);
+  std::vector<Component> components = Split(model, matcher, history, per_key);
+  const Finding finding = CheckComponents(model, components, meter, &result.report.orders);
   if (!finding.error.ok()) return finding.error;
+  result.report.label = LabelerOf(shared_matcher, history);
   if (finding.decision == Decision::kLinearizable) {
     result.verdict = Verdict::kLinearizable;
   } else if (finding.decision == Decision::kNotLinearizable) {
     result.verdict = Verdict::kNotLinearizable;
-    result.words = Explain(matcher, history, finding.event);
+    Explain(model, matcher, history, components[finding.component], finding.event, meter, &result.report);
+    result.words = result.report.lines.front().text;
   } else if (finding.decision == Decision::kInapplicable) {
     result.words =
         "the verdict depends on what an unanswered operation returned, and no value that was tried fits; determine the "
         "answer in its rule by an equation such as `n == last + 1`";
   }
+  result.file = *std::move(file);
+  result.file.assumed = result.assumed;
   return result;
 }
 

@@ -13,6 +13,7 @@
 #include "spec/linearizability/declared/declared_model.h"
 #include "spec/linearizability/format/history_file.h"
 #include "spec/linearizability/format/source.h"
+#include "spec/linearizability/impasse.h"
 #include "spec/linearizability/report/basis.h"
 
 namespace lockstep::linearizability::declared {
@@ -29,6 +30,10 @@ struct DeclaredVerdict {
   std::vector<std::string> ignored;
   std::vector<format::Reading> doubts;
   std::vector<format::Caveat> caveats;
+  // These are for report::MakePage. For a violation, `report.lines` begins with `words`. The report refers to the
+  // model.
+  format::HistoryFile file;
+  OwnReport report;
 };
 
 // Reads `source` as ReadHistory does and checks it. `expired` may be null; see budget.h.

@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "spec/linearizability/declared/dead_rules.h"
 #include "spec/linearizability/declared/parser.h"
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/numbers.h"
@@ -88,6 +89,7 @@ absl::StatusOr<DeclaredModel> DeclaredModel::Parse(const format::Source& source)
   }
   DeclaredModel model(source);
   if (absl::Status status = Parser(model).Parse(); !status.ok()) return status;
+  if (absl::Status status = RefuseDeadRules(model); !status.ok()) return status;
   return model;
 }
 

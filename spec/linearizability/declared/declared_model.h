@@ -43,9 +43,13 @@ struct Pattern {
 struct Line {
   std::optional<Expression> target;  // An assignment sets this variable. A condition has no target.
   Expression value;
+  size_t begin = 0, end = 0;  // The line's text, without its comment, lies between these offsets.
 };
 
+// A rule whose body has lines `or` becomes one Rule for each branch. They are adjacent and have the same patterns.
 struct Rule {
+  size_t offset = 0;        // The rule or its `or` starts at this offset in the model's file.
+  size_t first_branch = 0;  // All branches of a rule have the index of the first one here.
   std::string function;
   Pattern request_pattern;
   bool is_done = true;  // Is true for an `ok` rule and false for a `fail` rule.
@@ -83,7 +87,7 @@ struct Fitting {
 class DeclaredModel {
  public:
   // Parses a model file. `source` must outlive the model.
-  // Errors: InvalidArgument `file:line:column: expected ..., found ...`.
+  // Errors: InvalidArgument `file:line:column: expected ..., found ...`, or for a rule that can never apply.
   static absl::StatusOr<DeclaredModel> Parse(const format::Source& source);
 
   bool Knows(std::string_view function) const;
@@ -103,7 +107,8 @@ class DeclaredModel {
 
   const format::Source& source() const { return *source_; }
   const std::vector<Rule>& rules() const { return rules_; }
-  const std::vector<Scalar>& initial() const { return initial_; }  // Returns each variable's initial value.
+  const std::vector<std::string>& names() const { return names_; }  // Returns each variable's name.
+  const std::vector<Scalar>& initial() const { return initial_; }   // Returns each variable's initial value.
 
  private:
   friend class Parser;

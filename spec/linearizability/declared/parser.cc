@@ -59,8 +59,10 @@ class Parser::Nesting {
 // ---- Characters ----------------------------------------------------------------------------------------
 
 void Parser::SkipBlanks() {
+  const size_t begin = at_;
   while (at_ < text_.size() && IsBlank(text_[at_])) ++at_;
   if (at_ < text_.size() && text_[at_] == '#') at_ = std::min(text_.find('\n', at_), text_.size());
+  if (at_ != begin) blanks_ = {begin, at_};
 }
 
 bool Parser::AtLineEnd() {
@@ -115,7 +117,13 @@ void Parser::ParseLine() {
   const size_t offset = at_;
   if (is_indented) {
     if (model_.rules_.empty()) return FailWith(offset, "this line is indented, but no operation is above it");
+    if (Take("or")) {
+      return FailWith(offset, "a condition must be on one line, and an `or` between two branches is not indented");
+    }
     return ParseStep();
+  }
+  if (const std::string_view rest = text_.substr(at_); rest.substr(0, rest.find_first_of(" \t\r\n#")) == "or") {
+    return ParseBranch(offset);
   }
   if (Take("state")) return ParseState();
   ParseHead(offset);
@@ -149,7 +157,7 @@ void Parser::ParseState() {
 
 // Parses `FUNCTION [REQUEST] -> ok|fail [RESPONSE]`.
 void Parser::ParseHead(size_t offset) {
-  Rule rule;
+  Rule rule{.offset = offset, .first_branch = model_.rules_.size()};
   while (at_ < text_.size() && !IsBlank(text_[at_]) && text_[at_] != '\n') rule.function += text_[at_++];
   locals_ = {"process", "key"};
   if (AtLineEnd()) return Fail(at_, "`-> ok` or `-> fail`, and the response");
@@ -165,6 +173,17 @@ void Parser::ParseHead(size_t offset) {
   rule.locals = locals_.size();
   if (IsReserved(rule.function)) return FailWith(offset, rule.function + " cannot be a function's name");
   model_.rules_.push_back(std::move(rule));
+}
+
+// Begins another branch of the current rule.
+void Parser::ParseBranch(size_t offset) {
+  if (model_.rules_.empty()) return FailWith(offset, "this `or` begins a branch, but no operation is above it");
+  Take("or");
+  if (!AtLineEnd()) return Fail(at_, "the end of the line after `or`, and the branch in indented lines below it");
+  Rule branch = model_.rules_.back();
+  branch.offset = offset;
+  branch.lines.clear();
+  model_.rules_.push_back(std::move(branch));
 }
 
 size_t Parser::AddLocal(const std::string& name, size_t offset) {
@@ -220,10 +239,7 @@ void Parser::ParseStep() {
   const size_t sign = at_;
   const bool adds = Take("+=");
   const bool subtracts = !adds && Take("-=");
-  if (!adds && !subtracts && !Take("=")) {
-    model_.rules_.back().lines.push_back(std::move(line));
-    return;
-  }
+  if (!adds && !subtracts && !Take("=")) return AddLine(std::move(line), offset);
   if (line.value.kind != Kind::kVariable) {
     return FailWith(offset, "only `state` variables can be assigned; to compare, use == instead of =");
   }
@@ -231,6 +247,12 @@ void Parser::ParseStep() {
   line.value = ParseOr();
   line.value.is_subtracted = subtracts;
   if (adds || subtracts) line.value = Of(Kind::kSum, sign, *line.target, std::move(line.value));
+  AddLine(std::move(line), offset);
+}
+
+void Parser::AddLine(Line line, size_t offset) {
+  line.begin = offset;
+  line.end = blanks_.second == at_ ? blanks_.first : at_;
   model_.rules_.back().lines.push_back(std::move(line));
 }
 

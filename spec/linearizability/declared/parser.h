@@ -35,7 +35,10 @@ class Parser {
   void ParseLine();
   void ParseState();
   void ParseHead(size_t offset);
+  void ParseBranch(size_t offset);
   void ParseStep();
+  // Completes a line of a rule's body that began at `offset`.
+  void AddLine(Line line, size_t offset);
   Pattern ParsePattern(bool is_answer);
   size_t AddLocal(const std::string& name, size_t offset);
 
@@ -53,7 +56,8 @@ class Parser {
   DeclaredModel& model_;
   const std::string_view text_;
   size_t at_ = 0;
-  size_t depth_ = 0;  // Counts the brackets that are currently open.
+  std::pair<size_t, size_t> blanks_;  // The last blanks and comment that were skipped lie between these offsets.
+  size_t depth_ = 0;                  // Counts the brackets that are currently open.
   absl::Status status_;
   // Names the current rule's local variables: process, key and those in its request and response patterns.
   std::vector<std::string> locals_;

@@ -15,6 +15,14 @@ bool Writes(const Rule& rule) {
   return std::ranges::any_of(rule.lines, [](const Line& line) { return line.target.has_value(); });
 }
 
+// Returns true if the call may follow a rule that has several branches, one of which changes the state.
+bool HasChoice(const DeclaredModel& model, const RuleCall& call) {
+  return std::ranges::any_of(call.fitting, [&](const Fitting& one) {
+    const Rule& rule = model.rules()[one.rule];
+    return rule.first_branch != one.rule && (Writes(rule) || Writes(model.rules()[rule.first_branch]));
+  });
+}
+
 // Returns true if the pattern `earlier` matches every response that the pattern `later` matches when its variables have
 // the values in `locals`. Stores the values that the match gives to the variables of `earlier` in `bound`.
 bool Covers(const Pattern& earlier, const Pattern& later, const std::vector<Scalar>& locals,
@@ -51,7 +59,7 @@ RuleMachine::RuleMachine(const DeclaredModel& model, std::span<const RuleCall* c
       guessing_(guessing),
       meter_(meter),
       calls_are_deterministic_(std::ranges::all_of(calls, [&](const RuleCall* call) {
-        if (call->is_answered) return true;
+        if (call->is_answered) return !HasChoice(model, *call);
         size_t writers = 0;
         for (const Fitting& one : call->fitting) {
           if (Writes(model.rules()[one.rule])) writers += std::ranges::any_of(one.locals, IsUnknown) ? 2 : 1;
@@ -82,11 +90,14 @@ bool RuleMachine::Apply(OperationId id, State& state) {
 }
 
 void RuleMachine::ApplyAnswered(const RuleCall& call, StateId state, State& outcomes) {
+  bool has_applied = false;
   for (const Fitting& one : call.fitting) {
+    const Rule& rule = model_.rules()[one.rule];
+    if (has_applied && rule.first_branch == one.rule) return;
     Run run{one.locals, state};
-    if (!Finish(model_.rules()[one.rule], run)) continue;
+    if (!Finish(rule, run)) continue;
     outcomes.push_back(run.state);
-    if (run.is_certain) return;
+    has_applied = has_applied || run.is_certain;
   }
 }
 
@@ -119,6 +130,25 @@ void RuleMachine::ApplyUnanswered(const RuleCall& call, size_t index, StateId st
     run.locals[guesses.back().name] = Candidates()[guesses.back().next++];
     run.is_tentative = true;
   }
+}
+
+const Line* RuleMachine::FailingLine(const Fitting& fitting, StateId state, std::set<Slot>* slots) {
+  const Rule& rule = model_.rules()[fitting.rule];
+  Run run{fitting.locals, state};
+  for (const Line& line : rule.lines) {
+    ForEachPart(line, [&](const Expression& part) {
+      if (part.kind != Kind::kVariable) return;
+      Slot slot = Evaluation(model_.initial(), run.locals, store_, run.state).SlotOf(part);
+      if (std::ranges::none_of(slot.second, IsUnknown)) slots->insert(std::move(slot));
+    });
+    if (!Step(rule, run)) return &line;
+  }
+  return nullptr;
+}
+
+const Scalar& RuleMachine::ValueAt(const Slot& slot, StateId state) const {
+  const Scalar* const value = store_.Find(state, slot);
+  return value == nullptr ? model_.initial()[slot.first] : *value;
 }
 
 bool RuleMachine::Finish(const Rule& rule, Run& run) {
@@ -210,7 +240,7 @@ bool RuleMachine::Invert(const Expression& expression, const Scalar& value, Run&
 
 bool RuleMachine::IsShadowed(const RuleCall& call, size_t index, const std::vector<Scalar>& locals, StateId state) {
   const Rule& later = model_.rules()[call.fitting[index].rule];
-  for (size_t i = 0; i < index; ++i) {
+  for (size_t i = 0; call.fitting[i].rule < later.first_branch; ++i) {
     const Rule& earlier = model_.rules()[call.fitting[i].rule];
     Run run{.locals = call.fitting[i].locals, .state = state, .is_tentative = true};
     if (earlier.is_done == later.is_done &&
@@ -251,15 +281,7 @@ const std::vector<Scalar>& RuleMachine::Candidates() {
   }
   is_incomplete_ = is_incomplete_ || names > kNeighborsMax;
   constants.erase(Unknown());
-  std::set<Scalar> all = constants;
-  for (int64_t step = 1; step <= std::min(names, kNeighborsMax); ++step) {
-    all.insert(std::string(1, '\0') + std::to_string(step));
-    for (const Scalar& constant : constants) {
-      const auto* const number = std::get_if<int64_t>(&constant);
-      if (number != nullptr && *number <= INT64_MAX - step) all.insert(*number + step);
-      if (number != nullptr && *number >= INT64_MIN + step) all.insert(*number - step);
-    }
-  }
+  const std::set<Scalar> all = WithNeighbors(constants, std::min(names, kNeighborsMax));
   candidates_.assign(all.begin(), all.end());
   return candidates_;
 }

@@ -1,14 +1,16 @@
 // RuleMachine executes the rules of a user-defined model (declared_model.h) for the search engines.
 //
-// An operation without a response may have had any response that some rule allows, so it can have several outcomes.
-// The engines' state is therefore the set of all possible model states. The variables of a missing response get their
-// values from equations such as `n == last + 1`. `Guessing` selects what happens if no equation determines a variable.
+// An operation can have several outcomes: one for each branch of its rule, and, if it has no response, one for each
+// response that some rule allows. The engines' state is therefore the set of all possible model states. The variables
+// of a missing response get their values from equations such as `n == last + 1`. `Guessing` selects what happens if no
+// equation determines a variable.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_RULE_MACHINE_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_RULE_MACHINE_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -51,6 +53,11 @@ class RuleMachine final : public Model {
   // Returns the first type error or overflow, with its position in the model. A rule that causes such an error is
   // treated as not holding in that state.
   const absl::Status& error() const { return error_; }
+
+  // Returns the first line of an answered call's rule that does not hold in `state`, or null if all do. Adds the slots
+  // that the rule mentions up to that line to *slots.
+  const Line* FailingLine(const Fitting& fitting, StateId state, std::set<Slot>* slots);
+  const Scalar& ValueAt(const Slot& slot, StateId state) const;
 
  private:
   // A Run is a partially executed rule.

@@ -4,6 +4,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <variant>
 
@@ -27,6 +28,21 @@ inline std::string InWords(const Scalar& value) {
   if (const auto* text = std::get_if<std::string>(&value)) return "'" + *text + "'";
   if (const auto* is_true = std::get_if<bool>(&value)) return *is_true ? "true" : "false";
   return IsUnknown(value) ? "an unknown value" : "nil";
+}
+
+// Returns the constants, the `count` integers on each side of each number among them, and `count` new strings. These
+// values can be equal to or less than the constants and each other in every way in which `count` values can.
+inline std::set<Scalar> WithNeighbors(const std::set<Scalar>& constants, int64_t count) {
+  std::set<Scalar> all = constants;
+  for (int64_t step = 1; step <= count; ++step) {
+    all.insert(std::string(1, '\0') + std::to_string(step));
+    for (const Scalar& constant : constants) {
+      const auto* const number = std::get_if<int64_t>(&constant);
+      if (number != nullptr && *number <= INT64_MAX - step) all.insert(*number + step);
+      if (number != nullptr && *number >= INT64_MIN + step) all.insert(*number - step);
+    }
+  }
+  return all;
 }
 
 }  // namespace lockstep::linearizability::declared
