@@ -68,7 +68,7 @@ check_newest() {
   local prefix="${LOCKSTEP_NEWEST_PREFIX:-$HOME/.cache/lockstep-newest}" stack
   [[ -d $prefix ]] || micromamba create -y -q -p "$prefix" -c conda-forge gxx_impl_linux-64=16 sysroot_linux-64=2.28 \
     libabseil=20260526 libprotobuf=7.35.1 rocksdb=11.8.1 cli11 gperftools libboost-headers libnghttp2 liburing libxcrypt \
-    nlohmann_json openssl snappy yaml-cpp zlib
+    nlohmann_json openssl snappy utfcpp yaml-cpp zlib
   mkdir bin
   ln -s "$prefix/bin/protoc" bin
   PATH="$PWD/bin:$PATH" PKG_CONFIG_PATH="$prefix/lib/pkgconfig:$prefix/share/pkgconfig" build_programs \

@@ -14,7 +14,7 @@ install -D -m 755 -t "$work/$name/bin" "$LOCKSTEP_BUILT"/tools/package/static/{l
 # The programs link these libraries statically, so the libraries' licenses must be distributed with them.
 for package in libabsl-dev libboost-dev libbz2-dev libc6-dev libcli11-dev libcrypt-dev libgoogle-perftools-dev liblz4-dev \
   libnghttp2-dev libprotobuf-dev librocksdb-dev libsnappy-dev libssl-dev liburing-dev libyaml-cpp-dev libzstd-dev \
-  nlohmann-json3-dev zlib1g-dev; do
+  libutfcpp-dev nlohmann-json3-dev zlib1g-dev; do
   license="/usr/share/doc/$package/copyright"
   if [[ -f $license ]]; then
     install -D -m 644 "$license" "$work/$name/licenses/$package"

@@ -1,12 +1,15 @@
 #include "spec/linearizability/format/edn.h"
 
+#include <utf8cpp/utf8.h>
+
 #include <array>
 #include <charconv>
 #include <cstdint>
+#include <iterator>
 #include <string>
+#include <vector>
 
 #include "absl/strings/ascii.h"
-#include "spec/linearizability/format/utf8.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -190,13 +193,19 @@ bool EdnScanner::ReadEscape(std::string& decoded) {
     return true;
   }
   if (c == 'u') {
-    uint32_t code = 0;
-    const char* first = text_.data() + at_ + 1;
-    if (text_.size() - at_ < 5 || std::from_chars(first, first + 4, code, 16).ptr != first + 4) {
-      return Fail(backslash, "\\u and four hexadecimal digits");
+    // EDN, like Java, writes a character beyond U+FFFF as two escapes.
+    std::vector<uint16_t> units;
+    for (at_ = backslash; text_.substr(at_).starts_with("\\u"); at_ += 6) {
+      const char* first = text_.data() + at_ + 2;
+      if (text_.size() - at_ < 6 || std::from_chars(first, first + 4, units.emplace_back(), 16).ptr != first + 4) {
+        return Fail(at_, "\\u and four hexadecimal digits");
+      }
     }
-    at_ += 5;
-    AppendUtf16Unit(decoded, code);
+    try {
+      utf8::utf16to8(units.begin(), units.end(), std::back_inserter(decoded));
+    } catch (const utf8::exception&) {
+      return Fail(backslash, "\\u escapes of whole characters, without half of a surrogate pair");
+    }
     return true;
   }
   if (c >= '0' && c <= '7') {
@@ -205,7 +214,7 @@ bool EdnScanner::ReadEscape(std::string& decoded) {
       code = code * 8 + static_cast<uint32_t>(Peek() - '0');
     }
     if (code > 0377) return Fail(backslash, "an octal escape of at most \\377");
-    AppendUtf8(decoded, code);
+    utf8::append(code, std::back_inserter(decoded));
     return true;
   }
   return Fail(backslash, "one of the escapes \\t \\n \\r \\b \\f \\\\ \\\" \\uXXXX");

@@ -73,6 +73,7 @@ TEST(EdnTest, ErrorsSayWhatWasExpectedAndWhere) {
   EXPECT_EQ(Read("{:a}"), "expected a value for the map's last key at 3");
   EXPECT_EQ(Read("\"abc"), "expected a string with a closing '\"' at 0");
   EXPECT_EQ(Read("\"a\\qb\""), "expected one of the escapes \\t \\n \\r \\b \\f \\\\ \\\" \\uXXXX at 2");
+  EXPECT_EQ(Read(R"("a\ud83d")"), "expected \\u escapes of whole characters, without half of a surrogate pair at 2");
   EXPECT_EQ(Read("\"\\u12x4\""), "expected \\u and four hexadecimal digits at 1");
   EXPECT_EQ(Read("[: 1]"), "expected a keyword's name behind ':' at 1");
   EXPECT_EQ(Read("12ab"), "expected a number at 0");

@@ -1,12 +1,17 @@
 #include "spec/linearizability/format/packed_text.h"
 
+#include <utf8cpp/utf8.h>
 #include <zlib.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
+#include <cstring>
+#include <iterator>
+#include <optional>
 
 #include "absl/cleanup/cleanup.h"
-#include "spec/linearizability/format/utf8.h"
+#include "absl/strings/str_cat.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -15,17 +20,20 @@ constexpr size_t kTextMax = size_t{16} << 30;
 
 bool IsGzip(std::string_view bytes) { return bytes.substr(0, 2) == "\x1f\x8b"; }
 
-enum class Utf16 : uint8_t { kNo, kLittle, kBig };
+bool IsUtf32(std::string_view bytes) {
+  using namespace std::string_view_literals;
+  return bytes.starts_with("\xff\xfe\0\0"sv) || bytes.starts_with("\0\0\xfe\xff"sv);
+}
 
-// Detects UTF-16 by its byte-order mark, or else by zero bytes. A history's first two characters are below U+0100, so
-// in UTF-16 each of them has one zero byte.
-Utf16 Utf16Of(std::string_view bytes) {
-  if (bytes.substr(0, 2) == "\xff\xfe") return Utf16::kLittle;
-  if (bytes.substr(0, 2) == "\xfe\xff") return Utf16::kBig;
-  if (bytes.size() < 4) return Utf16::kNo;
-  if (bytes[0] != 0 && bytes[1] == 0 && bytes[2] != 0 && bytes[3] == 0) return Utf16::kLittle;
-  if (bytes[0] == 0 && bytes[1] != 0 && bytes[2] == 0 && bytes[3] != 0) return Utf16::kBig;
-  return Utf16::kNo;
+// Returns the byte order of UTF-16 text, which its byte-order mark or else its zero bytes show. A history's first two
+// characters are below U+0100, so in UTF-16 each of them has one zero byte.
+std::optional<std::endian> Utf16Order(std::string_view bytes) {
+  if (bytes.starts_with("\xff\xfe")) return std::endian::little;
+  if (bytes.starts_with("\xfe\xff")) return std::endian::big;
+  if (bytes.size() < 4) return std::nullopt;
+  if (bytes[0] != 0 && bytes[1] == 0 && bytes[2] != 0 && bytes[3] == 0) return std::endian::little;
+  if (bytes[0] == 0 && bytes[1] != 0 && bytes[2] == 0 && bytes[3] != 0) return std::endian::big;
+  return std::nullopt;
 }
 
 bool HasOldLineEnds(std::string_view text) {
@@ -66,26 +74,32 @@ absl::StatusOr<std::string> Inflate(std::string_view bytes) {
   }
 }
 
-absl::StatusOr<std::string> FromUtf16(std::string_view bytes, Utf16 order) {
+absl::StatusOr<std::string> FromUtf16(std::string_view bytes, std::endian order) {
   if (bytes.size() % 2 != 0) return absl::InvalidArgumentError("this UTF-16 text is truncated within a character");
-  const size_t low = order == Utf16::kLittle ? 0 : 1;
+  std::u16string units(bytes.size() / 2, 0);
+  std::memcpy(units.data(), bytes.data(), bytes.size());
+  if (order != std::endian::native) std::ranges::transform(units, units.begin(), std::byteswap<char16_t>);
   std::string text;
-  for (size_t i = 0; i < bytes.size(); i += 2) {
-    const uint32_t unit = static_cast<uint8_t>(bytes[i + low]) | uint32_t{static_cast<uint8_t>(bytes[i + 1 - low])}
-                                                                     << 8;
-    if (i == 0 && unit == 0xfeff) continue;
-    AppendUtf16Unit(text, unit);
+  try {
+    utf8::utf16to8(units.begin() + (units.starts_with(u'\ufeff') ? 1 : 0), units.end(), std::back_inserter(text));
+  } catch (const utf8::exception&) {
+    return absl::InvalidArgumentError(absl::StrCat("line ", std::ranges::count(text, '\n') + 1,
+                                                   " of this UTF-16 text has half of a surrogate pair; remove it"));
   }
   return text;
 }
 
 }  // namespace
 
-bool IsPacked(std::string_view bytes) { return IsGzip(bytes) || Utf16Of(bytes) != Utf16::kNo || HasOldLineEnds(bytes); }
+bool IsPacked(std::string_view bytes) {
+  return IsGzip(bytes) || IsUtf32(bytes) || Utf16Order(bytes).has_value() || HasOldLineEnds(bytes);
+}
 
 absl::StatusOr<std::string> Unpack(std::string_view bytes) {
   absl::StatusOr<std::string> text = IsGzip(bytes) ? Inflate(bytes) : std::string(bytes);
-  if (text.ok() && Utf16Of(*text) != Utf16::kNo) text = FromUtf16(*text, Utf16Of(*text));
+  if (!text.ok()) return text;
+  if (IsUtf32(*text)) return absl::InvalidArgumentError("this text is in UTF-32; save it as UTF-8");
+  if (const std::optional<std::endian> order = Utf16Order(*text)) text = FromUtf16(*text, *order);
   if (text.ok() && HasOldLineEnds(*text)) std::replace(text->begin(), text->end(), '\r', '\n');
   return text;
 }

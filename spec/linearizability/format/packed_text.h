@@ -9,11 +9,11 @@
 
 namespace lockstep::linearizability::format {
 
-// Returns true if `bytes` appear to be gzip data, UTF-16 text, or text with CR line endings.
+// Returns true if `bytes` appear to be gzip data, UTF-16 or UTF-32 text, or text with CR line endings.
 bool IsPacked(std::string_view bytes);
 
 // Undoes gzip, UTF-16 and CR line endings, and returns the text in UTF-8. Errors: InvalidArgument for truncated or
-// corrupt input; ResourceExhausted for more than 16 GiB of text.
+// corrupt input, and for UTF-32; ResourceExhausted for more than 16 GiB of text.
 absl::StatusOr<std::string> Unpack(std::string_view bytes);
 
 }  // namespace lockstep::linearizability::format

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "benchmark/benchmark.h"
+#include "spec/linearizability/format/json.h"
 #include "spec/linearizability/format/protobuf.h"
 #include "spec/linearizability/format/read.h"
 #include "spec/linearizability/format/write.h"
@@ -65,10 +66,29 @@ void ReadJson(benchmark::State& state) { ReadAll(state, InJson(MakeHistory())); 
 void ReadNdjson(benchmark::State& state) { ReadAll(state, WriteNdjson(MakeHistory())); }
 void ReadProtobuf(benchmark::State& state) { ReadAll(state, WriteProtobuf(MakeHistory())); }
 
+// Only parses the events of ReadNdjson: with JsonScanner, or with nlohmann's parser alone.
+void ParseNdjson(benchmark::State& state, bool with_scanner) {
+  const std::string text = WriteNdjson(MakeHistory());
+  Data data;
+  ParseError error;
+  for (auto _ : state) {
+    for (size_t at = 0; at < text.size(); ++at) {
+      data.Clear();
+      JsonScanner scanner(text, at);
+      if (!(with_scanner ? scanner.Read(data) : ReadJsonWithNlohmann(text, &at, data, &error))) std::abort();
+      if (with_scanner) at = scanner.offset();
+    }
+  }
+  state.SetItemsProcessed(state.iterations() * kOperations);
+  state.SetBytesProcessed(state.iterations() * static_cast<int64_t>(text.size()));
+}
+
 BENCHMARK(ReadEdn)->Unit(benchmark::kMillisecond);
 BENCHMARK(ReadJson)->Unit(benchmark::kMillisecond);
 BENCHMARK(ReadNdjson)->Unit(benchmark::kMillisecond);
 BENCHMARK(ReadProtobuf)->Unit(benchmark::kMillisecond);
+BENCHMARK_CAPTURE(ParseNdjson, scanner, true)->Unit(benchmark::kMillisecond);
+BENCHMARK_CAPTURE(ParseNdjson, nlohmann, false)->Unit(benchmark::kMillisecond);
 
 }  // namespace
 }  // namespace lockstep::linearizability::format

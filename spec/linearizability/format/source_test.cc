@@ -72,6 +72,10 @@ TEST(SourceTest, UnpacksGzipAndUtf16) {
   EXPECT_EQ(open("\xFE\xFF" + big), text);
   EXPECT_EQ(open(little), text);
   EXPECT_EQ(open(little + "x"), testing::TempDir() + "/packed: this UTF-16 text is truncated within a character");
+  EXPECT_EQ(open(little + std::string("\n\0\x3D\xD8", 4)),
+            testing::TempDir() + "/packed: line 2 of this UTF-16 text has half of a surrogate pair; remove it");
+  EXPECT_EQ(open(std::string("\xFF\xFE\0\0{\0\0\0", 8)),
+            testing::TempDir() + "/packed: this text is in UTF-32; save it as UTF-8");
 
   std::string packed(1000, '\0');
   z_stream stream = {};
