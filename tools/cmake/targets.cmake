@@ -11,14 +11,36 @@ lockstep_component(core
 lockstep_library(lockstep.spec.linearizability.linearizability
   DIRECTORY spec/linearizability
   SOURCES access.cc certificate_checker.cc check.cc conflict.cc contest.cc counter.cc explain.cc frontier.cc
-    frontier_check.cc history.cc invariants.cc model.cc model_check.cc models/abstract_types.cc models/store.cc
-    online.cc own_history.cc partition.cc queue.cc refute.cc revisions.cc search.cc set.cc state_frontier.cc
-    validate.cc value.cc windows.cc witness.cc zones.cc
+    frontier_check.cc history.cc impasse.cc invariants.cc model.cc model_check.cc models/abstract_types.cc
+    models/store.cc online.cc own_history.cc partition.cc queue.cc refute.cc revisions.cc search.cc set.cc
+    state_frontier.cc validate.cc value.cc windows.cc witness.cc zones.cc
   PARTS 2
   LINKS absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor absl::str_format
     absl::strings)
+set(lockstep_script [==[
+{
+  echo '#include "spec/linearizability/report/page_template.h"'
+  echo 'namespace lockstep::linearizability::report {'
+  printf 'const std::string_view kPageHtml = R"page~('
+  cat spec/linearizability/report/page.html
+  echo ')page~";'
+  printf 'const std::string_view kPageScript = R"page~('
+  cat spec/linearizability/report/page.js
+  echo ')page~";'
+  echo '}  // namespace lockstep::linearizability::report'
+} > "$OUTPUT"
+]==])
+lockstep_generated(lockstep.spec.linearizability.report.page_template_cc
+  OUTPUT spec/linearizability/report/page_template.cc
+  INPUTS spec/linearizability/report/page.html spec/linearizability/report/page.js)
+lockstep_library(lockstep.spec.linearizability.report.drawing
+  DIRECTORY spec/linearizability/report
+  SOURCES drawing.cc own_page.cc page_data.cc
+  PARTS 1
+  LINKS absl::flat_hash_map absl::strings lockstep.spec.linearizability.linearizability
+    lockstep.spec.linearizability.report.page_template_cc)
 lockstep_component(check
-  LINKS lockstep.spec.linearizability.linearizability)
+  LINKS lockstep.spec.linearizability.linearizability lockstep.spec.linearizability.report.drawing)
 lockstep_library(lockstep.runtime.crc32c
   DIRECTORY runtime
   SOURCES crc32c_portable.cc
@@ -1412,28 +1434,12 @@ lockstep_library(lockstep.spec.linearizability.format.format
     field_roles.cc history_file.cc ignored_input.cc infer.cc infer_layout.cc infer_outcomes.cc infer_values.cc
     initial_value.cc interval_record.cc intervals.cc jepsen_log.cc json.cc map_formats.cc numbers.cc outcome_roles.cc
     output.cc packed_text.cc protobuf.cc read.cc reading_table.cc record_conventions.cc record_list.cc
-    record_outcome.cc record_table.cc record_times.cc role_inference.cc settings.cc source.cc unused_fields.cc utf8.cc
+    record_outcome.cc record_table.cc record_times.cc role_inference.cc settings.cc source.cc unused_fields.cc
     value_reader.cc write.cc
   PARTS 2
   LINKS absl::cleanup absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor
     absl::strings absl::time lockstep.spec.linearizability.format.history_proto
     lockstep.spec.linearizability.linearizability pkg:nlohmann_json pkg:protobuf pkg:zlib)
-set(lockstep_script [==[
-{
-  echo '#include "spec/linearizability/report/page_template.h"'
-  echo 'namespace lockstep::linearizability::report {'
-  printf 'const std::string_view kPageHtml = R"page~('
-  cat spec/linearizability/report/page.html
-  echo ')page~";'
-  printf 'const std::string_view kPageScript = R"page~('
-  cat spec/linearizability/report/page.js
-  echo ')page~";'
-  echo '}  // namespace lockstep::linearizability::report'
-} > "$OUTPUT"
-]==])
-lockstep_generated(lockstep.spec.linearizability.report.page_template_cc
-  OUTPUT spec/linearizability/report/page_template.cc
-  INPUTS spec/linearizability/report/page.html spec/linearizability/report/page.js)
 lockstep_library(lockstep.spec.linearizability.transactions.transactions
   DIRECTORY spec/linearizability/transactions
   SOURCES anomaly.cc chain_search.cc cycles.cc execution.cc inference.cc point_order.cc transaction_check.cc
@@ -1443,16 +1449,16 @@ lockstep_library(lockstep.spec.linearizability.transactions.transactions
     lockstep.spec.linearizability.linearizability)
 lockstep_library(lockstep.spec.linearizability.report.report
   DIRECTORY spec/linearizability/report
-  SOURCES basis.cc certificate_file.cc jepsen_summary.cc longest_order.cc page.cc page_data.cc statistics.cc
+  SOURCES basis.cc certificate_file.cc jepsen_summary.cc longest_order.cc page.cc statistics.cc
   PARTS 1
   LINKS absl::flat_hash_map absl::flat_hash_set absl::status absl::statusor absl::str_format absl::strings
-    lockstep.core.core lockstep.spec.linearizability.format.format lockstep.spec.linearizability.linearizability
-    lockstep.spec.linearizability.report.page_template_cc lockstep.spec.linearizability.transactions.transactions
+    lockstep.spec.linearizability.format.format lockstep.spec.linearizability.linearizability
+    lockstep.spec.linearizability.report.drawing lockstep.spec.linearizability.transactions.transactions
     pkg:nlohmann_json)
 lockstep_library(lockstep.spec.linearizability.declared.declared
   DIRECTORY spec/linearizability/declared
-  SOURCES components.cc declared_history.cc declared_model.cc expression.cc parser.cc refutation.cc rule_machine.cc
-    state_store.cc
+  SOURCES components.cc conditions.cc dead_rules.cc declared_history.cc declared_model.cc explanation.cc expression.cc
+    parser.cc refutation.cc rule_machine.cc state_store.cc
   PARTS 1
   LINKS absl::flat_hash_map absl::int128 absl::status absl::statusor absl::strings
     lockstep.spec.linearizability.format.format lockstep.spec.linearizability.linearizability
