@@ -12,6 +12,7 @@
 #include "benchmark/benchmark.h"
 #include "spec/linearizability/check.h"
 #include "spec/linearizability/online.h"
+#include "spec/linearizability/own_history.h"
 #include "spec/linearizability/testing/random_history.h"
 
 namespace lockstep::linearizability {
@@ -186,6 +187,36 @@ void Online(benchmark::State& state) {
   state.counters["bytes_at_end"] = static_cast<double>(bytes);
 }
 BENCHMARK(Online)->Unit(benchmark::kMillisecond);
+
+// A Sequencer hands out numbers, so it never has the same state twice.
+struct Sequencer {
+  int last = 0;
+  void Apply(int /*key*/) { ++last; }
+  bool Apply(int /*key*/, int number) { return ++last == number; }
+  friend bool operator==(const Sequencer&, const Sequencer&) = default;
+};
+
+// The arguments are the operations, how many of them overlap, and the keys. With several keys, it is partitioned.
+void OwnModelGrowth(benchmark::State& state) {
+  const auto count = static_cast<int>(state.range(0));
+  const auto overlap = static_cast<int>(state.range(1));
+  const auto keys = static_cast<int>(state.range(2));
+  OwnHistory<Sequencer, int, int> history;
+  if (keys > 1) history.PartitionBy([](int key) { return key; });
+  for (int i = 0; i < count + overlap - 1; ++i) {
+    if (i < count) history.Invoke(i % keys);
+    if (const int oldest = i + 1 - overlap; oldest >= 0) history.Complete(oldest, oldest / keys + 1);
+  }
+  for (auto _ : state) {
+    if (history.Check().verdict != Verdict::kLinearizable) state.SkipWithError("wrong verdict");
+  }
+  state.counters["ops/s"] = benchmark::Counter(count, benchmark::Counter::kIsIterationInvariantRate);
+  state.counters["peak_MB"] = PeakMegabytes();
+}
+BENCHMARK(OwnModelGrowth)
+    ->ArgsProduct({{100, 10'000, 40'000, 1'000'000}, {1}, {1}})
+    ->ArgsProduct({{10'000, 1'000'000}, {10}, {1, 100}})
+    ->Unit(benchmark::kMillisecond);
 
 }  // namespace
 }  // namespace lockstep::linearizability

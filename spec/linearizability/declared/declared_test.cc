@@ -136,7 +136,7 @@ TEST(DeclaredTest, AnUnansweredOperationHasOneOfItsPossibleAnswers) {
   const std::string weak = "state v = 0\nswap x -> ok false\nswap x -> ok true\n  v = x\nread -> ok x\n  v == x\n";
   EXPECT_EQ(CheckText(weak, Do(9, "swap", "4", "info") + Do(1, "read", "nil", "ok", "4")), "linearizable");
   // Among rules with the same response the first one applies, even if the response was lost.
-  const std::string first = "state v = 0\nput -> ok\n  v = 1\nput -> ok\n  v = 2\nread -> ok x\n  v == x\n";
+  const std::string first = "state v = 0\nput -> ok\n  v == 0\n  v = 1\nput -> ok\n  v = 2\nread -> ok x\n  v == x\n";
   EXPECT_EQ(CheckText(first, Do(9, "put", "nil", "info") + Do(1, "read", "nil", "ok", "2")).substr(0, 4), "not:");
 }
 
@@ -203,7 +203,7 @@ TEST(DeclaredTest, RefutationsAgreeWithTheSearchOnRandomModels) {
                                           "x < y",       "n = n + n",    "v == x or a[y]",
                                           "n = 1 - n",   "n + 1 > y",    "not (n <= x and v == y)"};
   int passes = 0, violations = 0;
-  for (uint32_t seed = 0; seed < 4000; ++seed) {
+  for (uint32_t seed = 0; seed < 8000; ++seed) {
     std::mt19937 random(seed);
     std::string model = "state v = 0, n = 0, a[i] = false\n", history;
     for (const char* f : {"f", "f", "g", "h"}) {
@@ -223,6 +223,7 @@ TEST(DeclaredTest, RefutationsAgreeWithTheSearchOnRandomModels) {
       }
     }
     const std::string verdict = CheckText(model, history);
+    if (verdict.contains("can never apply")) continue;
     passes += verdict == "linearizable";
     violations += verdict.starts_with("not: ");
     // A guess for a missing result may have the wrong type, which is reported as an error of the model.

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <ostream>
 #include <string>
 #include <string_view>
 
 #include "gtest/gtest.h"
 #include "spec/linearizability/format/read.h"
+#include "spec/linearizability/report/own_page.h"
 #include "spec/linearizability/report/page_data.h"
 
 namespace lockstep::linearizability::report {
@@ -177,6 +179,34 @@ TEST(PageTest, AFailingRegisterShowsItsStatesAlongTheLongestOrder) {
   EXPECT_EQ(json::parse(Element(MakePage(file, Decide(file), {}), "meta"))["longest"],
             json::parse(R"({"omitted": 0, "before": "nil", "stuck": 2,
                             "steps": [{"operation": 0, "state": "1"}, {"operation": 1, "state": "2"}]})"));
+}
+
+// A Slate holds a text. An operation replaces it and returns the previous one.
+struct Slate {
+  std::string text;
+  void Apply(const std::string& next) { text = next; }
+  bool Apply(const std::string& next, const std::string& previous) { return std::exchange(text, next) == previous; }
+  friend bool operator==(const Slate&, const Slate&) = default;
+  friend std::ostream& operator<<(std::ostream& out, const Slate& slate) { return out << '[' << slate.text << ']'; }
+};
+
+TEST(PageTest, AModelInCppShowsItsOwnOperationsAndStates) {
+  OwnHistory<Slate, std::string, std::string> history(Slate{"a"});
+  history.Complete(history.Invoke("</script>\"\\\n"), "a");
+  const json good = json::parse(Element(MakePage(history, history.Check()), "meta"));
+  EXPECT_EQ(good["verdict"], "linearizable");
+  EXPECT_TRUE(good["points"]);
+
+  history.Complete(history.Invoke("b"), "a");
+  history.Invoke("c");
+  const json bad = json::parse(Element(MakePage(history, history.Check(), "slate"), "meta"));
+  EXPECT_EQ(bad["title"], "slate");
+  EXPECT_EQ(bad["mood"], "bad");
+  EXPECT_EQ(bad["values"], json::array({"</script>\"\\\n -> a", "b -> a", "c -> no response"}));
+  EXPECT_EQ(bad["conflict"][0]["index"], 1);
+  EXPECT_EQ(bad["why"].back()["operation"], 1);
+  EXPECT_EQ(bad["longest"]["before"], "[a]");
+  EXPECT_EQ(bad["longest"]["steps"], json::parse(R"([{"operation": 0, "state": "[</script>\"\\\n]"}])"));
 }
 
 }  // namespace
