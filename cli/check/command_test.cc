@@ -253,8 +253,10 @@ TEST_F(CheckTest, ExplainsAndDrawsADeclaredModel) {
   const std::string model = "--model=" + Save("cell.model", "state v = nil\nwrite x -> ok\n  v = x\nread -> ok x\n  v == x\n");
   const Outcome run = Check({model, Save("bad.edn", kBad), "--html=" + Path("cell.html")});
   EXPECT_EQ(run.status, 1);
+  EXPECT_TRUE(Has(run.out, "line 1: process 0: write 1 -> ok, which leaves v = 1")) << run.out;
+  EXPECT_TRUE(Has(Load("cell.html"), R"("steps":[{"operation":0,"state":"v = 1"}])"));
   for (const std::string& text : {run.out, Load("cell.html")}) {
-    EXPECT_TRUE(Has(text, "line 1: process 0: write 1 -> ok, which leaves v = 1")) << text;
+    EXPECT_TRUE(Has(text, "line 2: process 1: read -> ok 2")) << text;
     EXPECT_TRUE(Has(text, "cell.model:5: `v == x` does not hold")) << text;
   }
   EXPECT_EQ(Check({model, Save("good.edn", kGood), "--html=" + Path("cell.html")}).status, 0);

@@ -207,6 +207,9 @@ std::string DrawOwnPage(const History& history, Verdict verdict, const OwnReport
     content.longest = report.impasse;
   }
   if (verdict == Verdict::kNotLinearizable && report.stuck.has_value()) {
+    // The page has a strip for the steps that come between the first line and the impossible operation.
+    const auto stuck = std::ranges::find(content.why, report.stuck, &ReportLine::operation);
+    if (stuck != content.why.end() && stuck != content.why.begin()) content.why.erase(content.why.begin() + 1, stuck);
     result.conflict = {{*report.stuck}};
     result.event = history.operation(*report.stuck).complete;
   }

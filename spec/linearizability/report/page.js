@@ -141,7 +141,9 @@ function endOf(i) {
 }
 function showViolation() {
   if (!conflict.length) return setView(lower(), Math.min(upper(), lower() + unitSpan(90)));
-  const a = Math.min(...conflict.map((i) => invoke[i]));
+  // The violation of a user-defined model is one operation, so the steps before it are in view too.
+  const steps = meta.kinds[0] === 'operation' ? (meta.longest?.steps ?? []).slice(-5).map((one) => one.operation) : [];
+  const a = Math.min(...[...conflict, ...steps].map((i) => invoke[i]));
   const ends = conflict.map((i) => (outcome(i) === UNKNOWN ? invoke[i] + 2 : end[i]));
   const b = Math.max(...ends, meta.event === null ? 0 : meta.event);
   const wide = b - a > 240;
