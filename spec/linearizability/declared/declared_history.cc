@@ -260,6 +260,7 @@ Labeler LabelerOf(std::shared_ptr<const Matcher> matcher, const History& history
   std::vector<std::pair<uint32_t, Key>> operations;
   for (const Operation& op : history.operations()) operations.emplace_back(IndexOf(history, op), op.key);
   std::vector<std::string> prefixes;
+  prefixes.reserve(history.key_count());
   for (Key key = 0; key < history.key_count(); ++key)
     prefixes.push_back(history.key_name(key).empty() ? "" : absl::StrCat("key ", history.key_name(key), ": "));
   return [matcher = std::move(matcher), operations = std::move(operations), prefixes = std::move(prefixes)](

@@ -1,6 +1,6 @@
 #include "spec/linearizability/format/edn.h"
 
-#include <utf8cpp/utf8.h>
+#include <utf8.h>
 
 #include <array>
 #include <charconv>

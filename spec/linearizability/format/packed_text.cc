@@ -1,6 +1,6 @@
 #include "spec/linearizability/format/packed_text.h"
 
-#include <utf8cpp/utf8.h>
+#include <utf8.h>
 #include <zlib.h>
 
 #include <algorithm>

@@ -81,6 +81,7 @@ Json LongestSteps(const std::optional<DescribedImpasse>& longest, const PageData
 
 Json KindNames(const PageContent& content) {
   std::vector<Json> kinds;
+  kinds.reserve(kKindCount);
   for (size_t kind = 0; kind < kKindCount; ++kind)
     kinds.push_back(JsonString(content.label ? "operation" : Name(static_cast<OperationKind>(kind))));
   return JsonArray(kinds);
@@ -88,6 +89,7 @@ Json KindNames(const PageContent& content) {
 
 Json KeyNames(const History& history) {
   std::vector<Json> keys;
+  keys.reserve(history.key_count());
   for (Key key = 0; key < history.key_count(); ++key) keys.push_back(JsonString(history.key_name(key)));
   return JsonArray(keys);
 }
