@@ -20,7 +20,7 @@
 #include "spec/linearizability/etcd/etcd_model.h"
 #include "spec/linearizability/format/output.h"
 #include "spec/linearizability/format/read.h"
-#include "spec/linearizability/format/reading_table.h"
+#include "spec/linearizability/format/survey.h"
 #include "spec/linearizability/format/write.h"
 #include "spec/linearizability/one_line.h"
 #include "spec/linearizability/report/certificate_file.h"
@@ -76,7 +76,8 @@ class FileCheck {
       for (std::string& text : out_.assumed) text = WithFileNames(text, *source);
       out_.assumed.emplace_back("the files are one run, and their times come from one clock (--join)");
     }
-    if (status.ok()) return std::move(out_);
+    if (format::IsRefusalOfUnknowns(status)) AskForMap(std::string(status.message()), source);
+    if (status.ok() || format::IsRefusalOfUnknowns(status)) return std::move(out_);
     FileVerdict error{.file = out_.file, .verdict = "error", .reason = std::string(status.message())};
     const std::string name = OneLine(error.file);
     absl::StrReplaceAll({{error.file, name}}, &error.reason);
@@ -129,6 +130,15 @@ class FileCheck {
     out_.reason = std::move(reason);
   }
 
+  // `message` is that of RefuseUnknowns.
+  void AskForMap(const std::string& message, const Source* source) {
+    const size_t end = message.find('\n');
+    Withhold("not checked",
+             message.substr(0, end) + "; complete the map that --print-map writes, and pass it as --map FILE");
+    out_.map = message.substr(end + 1);
+    if (source != nullptr && source->is_joined()) out_.reason = WithFileNames(out_.reason, *source);
+  }
+
   // Sets the status of the result from `verdict`. The status becomes unknown if the history tests nothing, or if the
   // verdict does not stand under every plausible reading of the file.
   absl::Status Conclude(Verdict verdict, const Doubts& doubts) {
@@ -153,12 +163,8 @@ class FileCheck {
       Withhold("unknown", why + ", so the history proves nothing");
       if (doubts.readings.empty()) return absl::OkStatus();
       const Reading& first = doubts.readings.front();
-      out_.deciding_options = OptionsFor(first.option, verdict, doubts);
-      if (!out_.deciding_options.empty())
-        absl::StrAppend(&out_.reason, " ", OneLine(first.words), "; pass ", InWords(out_.deciding_options));
-    } else if (holds && doubts.fit.is_vacuous) {
-      out_.reason =
-          "no read could have failed by missing a write, because none began after a write of its key had ended";
+      out_.deciding_options = OptionsFor(first.option, doubts);
+      absl::StrAppend(&out_.reason, " ", OneLine(first.words), "; pass ", InWords(out_.deciding_options));
     }
     return absl::OkStatus();
   }
@@ -173,7 +179,7 @@ class FileCheck {
   // Replaces a counterexample that does not hold under `reading`, although the verdict does.
   void WithholdCounterexample(const Reading& reading, const Doubts& doubts) {
     DropCounterexample();
-    out_.deciding_options = OptionsFor(reading.option, Verdict::kNotLinearizable, doubts);
+    out_.deciding_options = OptionsFor(reading.option, doubts);
     out_.reason = "every plausible reading has a violation, but not the same one; to see it, pass " +
                   InWords(out_.deciding_options);
   }
@@ -222,7 +228,7 @@ class FileCheck {
         std::ranges::any_of(file.doubts, [&](const Reading& own) { return &own == &doubt; })) {
       out_.basis = report::BasisOf(history, check.semantics);
     }
-    return Judgement{result->check.verdict, std::move(other->doubts), FitOf(history, check.semantics)};
+    return Judgement{result->check.verdict, std::move(other->doubts)};
   }
 
   // Returns what is unclear about `file` when it is checked at `level`.
@@ -238,8 +244,6 @@ class FileCheck {
            "", Reading::Overturns::kPass});
     }
     doubts.file_bytes = source.text().size();
-    doubts.fit.is_vacuous = report::NoReadCouldFail(file.history, file.semantics);
-    if (!file.doubts.empty() || !file.caveats.empty()) doubts.fit = FitOf(file.history, file.semantics);
     return doubts;
   }
 
@@ -284,9 +288,6 @@ class FileCheck {
     }
     out_.read_seconds = Lap();
     check_.semantics = file->semantics;
-    // Whether such a caveat matters depends on the operations that a violation needs.
-    if (std::ranges::any_of(file->caveats, [](const auto& caveat) { return !caveat.lines.empty(); }))
-      check_.want_minimal_conflict = true;
     absl::StatusOr<TransactionResult> result = Decide(*file, check_, level_);
     if (!result.ok()) return result.status();
     out_.check_seconds = Lap();
@@ -316,12 +317,11 @@ class FileCheck {
     Explain(*file, *result);
     if (options_.report) out_.statistics = report::InWords(report::Measure(*file), *file);
     if (check.verdict != Verdict::kLinearizable) out_.jepsen = report::JepsenSummary(file->history, file->semantics);
-    Doubts doubts = DoubtsAbout(source, *file, level_);
-    for (const linearizability::ConflictItem& item : check.conflict)
-      doubts.needed_lines.push_back(file->history.invoke_line(item.id));
-    for (const FileVerdict::Anomaly& anomaly : out_.anomalies)
-      doubts.needed_lines.insert(doubts.needed_lines.end(), anomaly.lines.begin(), anomaly.lines.end());
+    const Doubts doubts = DoubtsAbout(source, *file, level_);
     absl::Status status = Conclude(check.verdict, doubts);
+    if (out_.status == CheckStatus::kHolds && report::NoReadCouldFail(file->history, file->semantics))
+      out_.reason =
+          "no read could have failed by missing a write, because none began after a write of its key had ended";
     if (by_graph && out_.status == CheckStatus::kViolated && check_.want_minimal_conflict)
       status.Update(SurveyLevels(source, *file));
     if (status.ok() && out_.status == CheckStatus::kViolated && check_.want_minimal_conflict && !agreeing_.empty())
@@ -402,10 +402,9 @@ class FileCheck {
     const auto judge = [&](const Reading& doubt) -> absl::StatusOr<Judgement> {
       auto other = check(doubt.other);
       if (!other.ok()) return other.status();
-      return Judgement{other->verdict, std::move(other->doubts), {!WhyVacuous(other->basis).empty()}};
+      return Judgement{other->verdict, std::move(other->doubts)};
     };
     Doubts doubts{result->caveats, result->doubts, judge, source.text().size()};
-    doubts.fit.is_vacuous = !WhyVacuous(result->basis).empty();
     const absl::Status status = Conclude(result->verdict, doubts);
     if (!status.ok()) return status;
     const auto dissent = std::ranges::find_if(agreeing_, [&](const Reading& reading) {
@@ -445,9 +444,10 @@ class FileCheck {
 
   absl::Status CheckEtcd(const format::EtcdReport& etcd, bool is_whole) {
     const format::ReadOptions& read = options_.read;
+    const auto gives_role = [](const auto& entry) { return entry.role != format::Role::kIgnore; };
     if (!options_.page.empty() || !options_.certificate.empty() || !options_.copy.empty() || options_.report ||
-        options_.consistency || options_.model != nullptr || read.initial || !read.map.paths.empty() ||
-        !read.initial_by_key.empty() ||
+        options_.consistency || options_.model != nullptr || read.initial ||
+        std::ranges::any_of(read.map.paths, gives_role) || !read.initial_by_key.empty() ||
         read.model.value_or(linearizability::ModelKind::kKeyValue) != linearizability::ModelKind::kKeyValue) {
       return absl::InvalidArgumentError(
           "etcd's reports have a model of their own: --model, --initial, --map, --consistency, --html, --certificate, "
@@ -495,11 +495,16 @@ absl::StatusOr<HistoryFile> ReadSource(const Source& source, const FileCheckOpti
 }
 
 absl::StatusOr<std::string> MapOfSource(const Source& source, const FileCheckOptions& options) {
-  FileCheckOptions with_table = options;
-  with_table.read.wants_table = true;
-  const absl::StatusOr<HistoryFile> file = ReadSource(source, with_table);
-  if (!file.ok()) return file.status();
-  return WriteMap(*file, with_table.read);
+  using format::Format;
+  const absl::StatusOr<Format> kind = options.read.format ? *options.read.format : DetectFormat(source, options.read);
+  if (!kind.ok()) return kind.status();
+  if (*kind != Format::kEdn && *kind != Format::kJson && *kind != Format::kNdjson && *kind != Format::kIntervals)
+    return absl::StrCat("# The format ", std::string(Name(*kind)), " needs no map.\n");
+  const absl::StatusOr<format::Survey> survey =
+      options.model == nullptr ? SurveyFile(source, options.read)
+                               : linearizability::declared::SurveyDeclared(source, options.read, *options.model);
+  if (!survey.ok()) return survey.status();
+  return WriteMap(*survey, options.read);
 }
 
 absl::StatusOr<std::string> MapOfFile(const std::string& name, const FileCheckOptions& options) {

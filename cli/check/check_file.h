@@ -31,7 +31,7 @@ struct FileCheckOptions {
   std::string copy;
 };
 
-// Returns how the history is read, as a file for --map.
+// Returns the map of the history, which lists what has no meaning yet.
 absl::StatusOr<std::string> MapOfSource(const linearizability::format::Source& source, const FileCheckOptions& options);
 
 // Reads the history, with the declared model if there is one.
@@ -42,7 +42,7 @@ absl::StatusOr<linearizability::format::HistoryFile> ReadSource(const linearizab
 FileVerdict CheckSource(const std::string& name, const linearizability::format::Source& source,
                         const FileCheckOptions& options, std::string* write_error);
 
-// Returns how the history file is read, as a file for --map.
+// Works like MapOfSource for the file with this name.
 absl::StatusOr<std::string> MapOfFile(const std::string& name, const FileCheckOptions& options);
 
 // Checks a history file, or the directory of an etcd report. An error is returned as a verdict with the status

@@ -131,23 +131,23 @@ TEST(CheckFileTest, EveryFieldIsUsedOrReported) {
       {Write("{'Err':'timeout'}") + Read("{'value':null}"), 0, "the error \"timeout\""},
       {Write() + Read("{'Err':'ErrNoKey'}"), 1},
       {Write() + Read("{'exists':false,'value':0}"), 1},
-      {Write() + Read("{'got':7}"), 3, "pass --map output=Output.got"},
-      {Write() + Read("{'got':7}"), 2, "matches no pattern after", "write x -> ok\nread -> ok x\n  x == 1\n"},
-      {Write() + Read("{'value':1,'shard':3}"), 0, "output field \"shard\" (once)"},
+      {Write() + Read("{'got':7}"), 3, "?output=Output.got"},
+      {Write() + Read("{'got':7}"), 3, "?output=Output.got", "write x -> ok\nread -> ok x\n  x == 1\n"},
+      {Write() + Read("{'value':1,'shard':3}"), 0, "field \"Output.shard\" (once)", "", "ignore=shard"},
       {Write("{'rejected':true}"), 3, "rejected"},
-      {Write("{}", "'done':2"), 3, "--ignore-field=done"},
-      {Write("{}", "'Return':'soon'"), 2, "when the operation ended"},
+      {Write("{}", "'done':2"), 3, "?return=done"},
+      {Write("{}", "'Return':'soon'"), 3, "unknown field \"Return\""},
       {Write("{}", "'Return':0.5"), 2, "ends before it begins"},
-      {Record("'op':'write','value':1,'register':'b'", "1", "{}", "'Return':2"), 3, "--ignore-field=register"},
+      {Record("'op':'write','value':1,'register':'b'", "1", "{}", "'Return':2"), 3, "?=Input.register"},
       {Write() + Record(exchange, "3", "false", "'Return':4"), 1},
       {Write() + Record(exchange, "3", "{'applied':false}", "'Return':4"), 3, "applied"},
       {Write("{}", "'Return':2,'key':'a'") + Read("{'value':null}", "'Return':4,'key':'b'"), 0},
-      {Edn("read", "nil", ":ok :result 7"), 3, "--map output=result"},
-      {Edn("read", "nil", ":ok :value nil :result 7"), 3, "--map output=result"},
-      {Edn("cas", "[nil 1]", ":ok :value [nil 1] :success false"), 3, "--ignore-field=success"},
-      {Edn("write", "1", ":ok :shard 7"), 3, "field \"shard\" (once)"},
+      {Edn("read", "nil", ":ok :result 7"), 3, "?output=result"},
+      {Edn("read", "nil", ":ok :value nil :result 7"), 3, "?output=result"},
+      {Edn("cas", "[nil 1]", ":ok :value [nil 1] :success false"), 3, "?success=success"},
+      {Edn("write", "1", ":ok :shard 7"), 3, "?=shard\n  ?=7"},
       {Edn("read", "nil", ":ok :value nil :value 7"), 2, "two fields named value"},
-      {"{:process :a :type :invoke :f :store :value 1}", 2, "unknown function store"},
+      {"{:process :a :type :invoke :f :store :value 1}", 3, "unknown function \"store\""},
       {Edn("cas", "[nil 1]", ":ok") + "{:process :nemesis :type :info :f :kill}", 0, "event of the nemesis (once)"},
   });
 }
@@ -198,27 +198,26 @@ TEST(CheckFileTest, InputThatMayMatterIsUsedOrWithholdsTheVerdict) {
       {Flat({put, get, found, found}), 1, "", store},
       {Flat({get, put, found}), 1},
       {Flat({put + ",'output':7", get}), 3, "--ignore-field=put.output"},
-      {Flat({put + ",'output':{'prev':null}", get}), 3, "--ignore-field=prev"},
+      {Flat({put + ",'output':{'prev':null}", get}), 3, "output.prev"},
       {Flat({"'op':'incr','value':1,'output':1", get}), 3, "--ignore-field=incr.output"},
       {Flat({put + ",'type':'fail'", get + ",'type':'ok'"}), 1},
-      {Flat({put + ",'http':409", get + ",'http':200"}), 1, "outcome=http,ok=200,fail=409"},
+      {Flat({put + ",'http':409", get + ",'http':200"}), 3, "?=http\n  ?=200\n  ?=409"},
       {Flat({put + ",'rc':9", get + ",'rc':2"}), 3, "outcome=rc"},
       {Flat({put + ",'http':409", get + ",'http':200"}), 1, "", "", "outcome=http,ok=200,fail=409"},
-      {Flat({put + ",'run':'a','id':1", get + ",'run':'a','id':2"}), 0},
-      {Flat({put + ",'id':'a'", get + ",'id':'b'"}), 0},
-      {Flat({put + ",'id':'a'", get + ",'id':'b'", get + ",'id':'b'"}), 3, "key=id"},
+      {Flat({put + ",'run':'a','id':1", get + ",'run':'a','id':2"}), 3, "unknown fields \"run\", \"id\""},
+      {Flat({put + ",'id':'a'", get + ",'id':'b'", get + ",'id':'b'"}), 3, "?=id"},
       {Flat({put, get, "'op':'get','error':'key does not exist'"}), 1},
-      {Flat({put, get, "'op':'get','error':'leader not found'"}), 3, "unknown=leader not found"},
+      {Flat({put, get, "'op':'get','error':'leader not found'"}), 3, "?=leader not found"},
       {Flat({put, get, "'op':'get','error':'get: context deadline exceeded'"}), 0},
       {Flat({put, get, "'op':'get','error':'gone 7'"}), 1, "", "", "absent=gone *"},
-      {Flat({put, get, "'op':'get','error':'gone'"}), 3, "--map absent=gone"},
+      {Flat({put, get, "'op':'get','error':'gone'"}), 3, "?=gone"},
       {Flat({put, get, "'op':'get','error':'gone'"}), 1, "", "", "absent=gone"},
       {Flat({put + ",'swapped':false", get}), 1},
       {Flat({put, get, "'op':'cas','old':1,'new':2,'output':0"}), 3, "outcome=output"},
       {Flat({put, get, "'op':'get','status':'error','error':'no such key'"}), 1},
-      {Flat({put, get, "'op':'get','result':'timeout'"}), 3, "outcome=result"},
+      {Flat({put, get, "'op':'get','result':'timeout'"}), 3, "output=result\n  ?=timeout"},
       {Flat({put, get}) + Read("7", "'Return':null"), 3, "read.Output"},
-      {events, 3, "--map key=cell"},
+      {events, 3, "?=cell"},
       {events, 1, "", "", "key=cell"},
       {read + Edn("cas", "[1 2]", ":ok :swapped false"), 3, "swapped"},
       {read + Edn("cas", "[5 2]", ":ok :swapped false"), 0, "", "", "outcome=swapped"},
@@ -235,34 +234,20 @@ TEST(CheckFileTest, FieldsThatContradictTheResultAreNotDropped) {
   const std::string put = "'op':'put','value':1", get = "'op':'get','value':1", wrong = "'op':'get','value':9";
   const std::string write = Edn("write", "1", ":ok");
   Expect({
-      {Flat({put, wrong + ",'result':1"}), 3, "output=value"},
-      {Flat({put, get + ",'result':0"}), 3, "output=value"},
+      {Flat({put, wrong + ",'result':1"}), 3, "get.value"},
+      {Flat({put, get + ",'result':0"}), 3, "get.value"},
       {Flat({put, get + ",'result':'ok'"}), 0},
       {Flat({put, wrong + ",'result':'ok'"}), 1},
-      {Flat({put + ",'index':0", get + ",'index':1"}), 0, "field \"index\""},
-      {Flat({put + ",'index':0", get + ",'index':1", get + ",'index':0"}), 3, "key=index"},
-      {Flat({put, get, "'op':'get','error':{}"}), 3, "absent={}"},
-      {Flat({put, get, put + ",'error':{}", "'op':'get','error':{}"}), 0},
-      {Flat({put, get, wrong + ",'error':{}"}), 3, "the error \"{}\""},
+      {Flat({put + ",'index':0", get + ",'index':1", get + ",'index':0"}), 3, "?=index"},
+      {Flat({put, get, "'op':'get','error':{}"}), 3, "?={}"},
+      {Flat({put, get, put + ",'error':{}", "'op':'get','error':{}"}), 0, "", "", "unknown={}"},
+      {Flat({put, get, wrong + ",'error':{}"}), 3, "unknown outcome \"{}\""},
       {Flat({put, get, wrong + ",'error':{}"}), 1, "", "", "ok={}"},
       {Flat({put, get, wrong + ",'error':{'code':0}"}), 3},
       {Flat({"'op':'get','value':null,'found':true"}), 3, "get.found"},
       {write + Edn("read", ":b", ":ok :value 1"), 3, "--ignore-field=read.value"},
       {write + Edn("read", "1", ":ok :value 1"), 0},
       {Edn("write", "[1 1]", ":ok") + Edn("read", "nil", ":ok :value [2 1]"), 1, "--independent"},
-  });
-}
-
-TEST(CheckFileTest, AViolationStandsIfItNeedsNoDoubtfulField) {
-  const auto put = [](const std::string& rest) { return "'op':'put','key':'a','value':" + rest; };
-  const std::string get = "'op':'get','key':'a','value':";
-  Expect({
-      {Flat({put("1,'http':200"), put("2,'http':503"), get + "9,'http':200"}), 1},
-      {Flat({put("1,'http':200"), put("2,'http':200"), put("3,'http':503"), get + "1,'http':200"}), 1},
-      {Flat({put("1,'http':200"), put("2,'http':503"), get + "1,'http':200"}), 0, "unknown=503"},
-      {Flat({put("1,'rc':2"), put("2,'rc':5"), get + "1,'rc':2"}), 3, "outcome=rc,ok=2"},
-      {Flat({put("1,'ttl':5"), get + "null"}), 3, "--ignore-field=ttl"},
-      {Edn("add", "1", ":ok") + Edn("read", "nil :final? true", ":ok :value #{} :final? true"), 1, "lost: 1 (1)"},
   });
 }
 
@@ -277,8 +262,8 @@ TEST(CheckFileTest, AFailureMayMeanSeveralThings) {
       {refused, 0, "", "", "unknown=no leader"},
       {Flat({first, second + ",'status':'fail','error':'no leader'", get + "4"}), 0},
       {Flat({first, second + ",'status':'fail'", get + "5"}), 1},
-      {Flat({first, second + ",'status':'failure'", get + "5"}), 3, "pass --map unknown=failure"},
-      {flagged, 3, "pass --map unknown=false, or --map fail=false"},
+      {Flat({first, second + ",'status':'failure'", get + "5"}), 3, "or --map unknown=failure"},
+      {flagged, 3, "pass --map fail=false, or --map unknown=false"},
       {flagged, 1, "", "", "fail=false"},
       {flagged, 0, "", "", "unknown=false"},
       {Flat({first, cas + "'status':'fail'", get + "4"}), 3, "--failed-cas=dropped"},
@@ -289,7 +274,7 @@ TEST(CheckFileTest, AFailureMayMeanSeveralThings) {
   });
 }
 
-TEST(CheckFileTest, TheUnitOfADurationFollowsFromTheFileOrIsInDoubt) {
+TEST(CheckFileTest, TheUnitOfADurationComesFromNamesOrTheMap) {
   // The read is stale unless it overlaps the second write.
   const auto file = [](const std::vector<std::string>& starts, const std::string& duration) {
     return Json(absl::StrCat("{'op':'put','value':4,'start':", starts[0], ",", duration, "}",
@@ -297,26 +282,14 @@ TEST(CheckFileTest, TheUnitOfADurationFollowsFromTheFileOrIsInDoubt) {
                              "{'op':'get','value':4,'start':", starts[2], ",", duration, "}"));
   };
   const std::vector<std::string> uptime = {"80.25", "82.25", "84.25"};
-  const std::vector<std::string> nanos = {"1767607200000000000", "1767607202000000000", "1767607204000000000"};
-  std::string busy;  // Two clients begin each operation when the last has ended, and their operations overlap.
-  for (int i = 0; i < 6; ++i) {
-    absl::StrAppend(&busy, "{'client':1,'op':'get','value':", i + 1, ",'start':", i, ".125,'duration':0.95}",
-                    "{'client':2,'op':'put','value':", i + 1, ",'start':", i, ".5,'duration':0.95}");
-  }
+  const std::vector<std::string> dates = {"'2026-01-05T10:00:00Z'", "'2026-01-05T10:00:02Z'", "'2026-01-05T10:00:04Z'"};
   Expect({
-      {file(uptime, "'elapsed_ms':7"), 3, "--map scale=0.001"},
-      {file(uptime, "'elapsed':7"), 3, "--map scale=0.001"},
+      {file(uptime, "'elapsed_ms':7"), 3, "no certain unit for \"start\";"},
+      {file(uptime, "'elapsed':7"), 3, "duration=elapsed\n  ?unit="},
       {file(uptime, "'elapsed':7"), 1, "", "", "scale=0.001"},
-      {file({"500", "1000", "1500"}, "'elapsed_us':2000"), 3, "--map scale=0.001"},
-      {file({"1767607200000", "1767607200500", "1767607201000"}, "'elapsed':3000000"), 3, "--map scale=1e-06"},
-      {file(nanos, "'elapsed':3"), 3, "--map scale=1e+09"},
-      {file(nanos, "'elapsed_ms':3"), 1},
-      {file(nanos, "'elapsed_ms':3000"), 0},
-      // These starts may count milliseconds since 1970, or nanoseconds since the machine started.
-      {file({"1767607200000", "1767609200000", "1767611200000"}, "'elapsed_ms':3"), 3, "--map scale=1e+06"},
-      {file({"10", "20", "30"}, "'elapsed':15"), 0},
-      {file({"10", "20", "30"}, "'elapsed':5"), 1},
-      {Json(busy), 0},
+      {file(uptime, "'elapsed':7"), 0, "", "", "scale=1"},
+      {file(dates, "'elapsed_ms':3"), 1},
+      {file(dates, "'elapsed':'3s'"), 0},
   });
 }
 
@@ -353,16 +326,6 @@ TEST(CheckFileTest, TimesAsLanguagesPrintThem) {
   }
 }
 
-TEST(CheckFileTest, AdviceLeadsWithTheOptionThatKeepsTheField) {
-  const std::string get = "'op':'get','value':4";
-  Expect({
-      {Flat({"'op':'put','value':4", "'op':'cas','old':7,'new':5,'output':0", get}), 3, "outcome=output,ok=1,fail=0"},
-      {Flat({"'op':'put','value':4", "'op':'put','value':5,'trouble':'late'", get}), 3, "pass --map error=trouble"},
-      // A column of messages is empty beside a success, so it is no status.
-      {"start,end,op,value,status,why\n1,2,put,4,ok,\n3,4,get,4,ok,\n5,6,get,,error,gone\n", 3, "--map error=why"},
-  });
-}
-
 TEST(CheckFileTest, OrdinaryFilesNeedNoOptions) {
   // Each file writes 1 and then reads @.
   const std::string files[] = {
@@ -373,6 +336,11 @@ TEST(CheckFileTest, OrdinaryFilesNeedNoOptions) {
            "{'start':'2026-01-05 10:00:00.006','latency_ms':5,'op':'get','value':@}"),
       Json("[{'Kind':false,'Value':{'Op':'put','Value':1},'Id':0},{'Kind':true,'Value':{'Value':0},'Id':0},"
            "{'Kind':false,'Value':{'Op':'get','Value':0},'Id':1},{'Kind':true,'Value':{'Value':@},'Id':1}]"),
+      "op,value,start,end,ok\nput,1,1,2,1\nput,7,1,2,0\nget,@,3,4,1\n",
+      "{:op :put :value 1 :start 1 :end 2 :status :ok} {:op :get :value @ :start 3 :end 4 :status :ok}",
+      Flat({"'op':'cas','value':1,'swapped':true", "'op':'get','value':@"}),
+      Json("{'dir':'send','rid':7,'at':1,'verb':'put','val':1}{'dir':'recv','rid':7,'at':2}"
+           "{'dir':'send','rid':8,'at':3,'verb':'get'}{'dir':'recv','rid':8,'at':4,'val':@}"),
       Record("'op':'add','value':1", "1", "{'value':0}", "'Return':2") + Read("{'value':@}"),
   };
   for (const std::string& text : files) {
@@ -387,54 +355,34 @@ TEST(CheckFileTest, OrdinaryFilesNeedNoOptions) {
     EXPECT_EQ(JepsenHistoriesIn(store + below), std::vector{store + "/test/run/history.edn"});
 }
 
-TEST(CheckFileTest, NoNameKeepsAFieldFromBeingTheKey) {
+TEST(CheckFileTest, OnlyJepsensOwnFieldsAreIgnoredByName) {
   for (const std::string name : {"node", "host", "term", "thread", "index", "seq", "ns", "debug"}) {
-    // Both histories write 1 to a and 2 to b, and then read.
-    const auto records = [&](const std::string& where, const std::string& value, const std::string& rest = "") {
-      const std::string field = rest + ",'" + name + "':'";
-      return Flat({"'op':'put','value':1" + field + "a'", "'op':'put','value':2" + field + "b'",
-                   "'op':'get','value':" + value + field + where + "'"});
-    };
-    const std::string events = Edn("write", "1 :" + name + " :a", ":ok") + Edn("write", "2 :" + name + " :b", ":ok") +
-                               Edn("read", "nil :" + name + " :a", ":ok :value 2");
-    Expect({
-        {records("a", "2"), 3, "--ignore-field=" + name + ", or --map key=" + name},
-        {records("a", "2"), 1, "", "", "key=" + name},
-        {records("a", "1"), 3},
-        {records("b", "2"), 0},
-        {records("b", "1"), 1},
-        {records("a", "2", ",'key':'k'"), name == "index" || name == "ns" ? 3 : 0},
-        {events, 3, "--map key=" + name},
-        {events, 3, "--map key=" + name, "state v = nil\nwrite x -> ok\n  v = x\nread -> ok x\n  v == x\n"},
-    });
-    EXPECT_EQ(CheckText(events, {.read = {.ignored_fields = {name}}}).status, CheckStatus::kHolds);
+    // The history writes 1 to a and 2 to b, and then reads 2 from a.
+    const std::string field = ",'" + name + "':'";
+    const std::string records = Flat({"'op':'put','value':1" + field + "a'", "'op':'put','value':2" + field + "b'",
+                                      "'op':'get','value':2" + field + "a'"});
+    Expect({{records, 3, "unknown field \"" + name},
+            {records, 1, "", "", "key=" + name},
+            {records, 0, "", "", "ignore=" + name}});
   }
-  const auto with = [](const std::string& put, const std::string& get) {
-    return Flat({"'op':'put','value':1" + put, "'op':'get','value':1" + get, "'op':'get','value':1" + get});
-  };
   Expect({
-      {with(",'node':0", ",'node':1"), 3},
-      {with(",'index':'a'", ",'index':'b'"), 3},
-      {with("", ",'node':1"), 3},
-      {with(",'node':[1]", ",'node':[2]"), 3, "--ignore-field=node"},
-      {with(",'metadata':{'cell':1}", ",'metadata':{'cell':2}"), 3, "--map key=metadata.cell"},
-      {with(",'metadata':null,'node':1,'latency':3", ",'metadata':null,'node':1,'latency':4"), 0},
-      {Edn("write", "1", ":ok :node :a") + Edn("read", "nil", ":ok :value 1 :node :b"), 0},
-      {Edn("write", "[7 1] :node :a", ":ok :value [7 1]") + Edn("read", "[7 nil] :node :b", ":ok :value [7 1]"), 0},
-      {Edn("txn", "[[:w 7 1]] :node :a", ":ok") + Edn("txn", "[[:r 7]] :node :b", ":ok :value [[:r 7 1]]"), 0},
+      {Flat({"'op':'put','value':1,'metadata':null", "'op':'get','value':1,'metadata':null"}), 0},
+      {Flat({"'op':'put','value':1,'metadata':{'cell':1}"}), 3, "?=metadata.cell"},
+      {Edn("write", "1 :node :a :index 0", ":ok") + Edn("read", "nil :node :b", ":ok :value 1 :final? true"), 0},
+      {Edn("write", "1 :host :a", ":ok") + Edn("read", "nil :host :b", ":ok :value 1"), 3, "?ignore=host"},
   });
 }
 
-TEST(CheckFileTest, KeysOfTwoTypesAndPathsWithoutAFieldWithholdTheVerdict) {
+TEST(CheckFileTest, KeysOfTwoTypesWithholdTheVerdict) {
   const std::string put = "'op':'put','value':1", get = "'op':'get','value':1";
   const std::string mixed = Flat({put + ",'key':1", get + ",'key':'1'"});
   Expect({
       {mixed, 3, "--key-types=distinct"},
       {Edn("txn", "[[:w :x 1]]", ":ok") + Edn("txn", "[[:r x]]", ":ok :value [[:r x 1]]"), 3, "--key-types"},
       {Flat({put + ",'key':1", put + ",'key':'1'", get + ",'key':'1'"}), 0},
-      {Flat({put, get}), 3, "--map key=typo applies to nothing", "", "key=typo"},
+      {Flat({put, get}), 0, "", "", "key=typo"},
       {Flat({put, get}), 2, "--map records=", "", "records=typo"},
-      {Edn("write", "1", ":ok") + Edn("read", "nil", ":ok :value 1 :hit false"), 3, "found=hit", "", "found=hit"},
+      {Edn("write", "1", ":ok") + Edn("read", "nil", ":ok :value 1 :hit false"), 3, "does not fit", "", "found=hit"},
   });
   EXPECT_EQ(CheckText(mixed, {.read = {.key_types_differ = false}}).status, CheckStatus::kHolds);
   EXPECT_EQ(CheckText(mixed, {.read = {.key_types_differ = true}}).status, CheckStatus::kViolated);
@@ -575,13 +523,13 @@ TEST(CheckFileTest, ConventionsOfGoProgramsAreNoViolation) {
 TEST(CheckFileTest, RefusalsProposeAMap) {
   const std::string records = Flat({"'op':'put','value':1", "'op':'get','value':1"}, ",");
   Expect({
-      {Json("{'t0':1,'t1':2,'do':{'verb':'put'}}"), 2, "fields seen: t0, t1, do, do.verb"},
-      {Json("{'t0':1,'t1':2,'do':{'verb':'put'}}"), 2, "--map client=FIELD,call=FIELD,return=FIELD,op=do.verb,"},
-      {Flat({"'op':1,'value':1"}), 2, "--map read=0,write=1"},
+      {Json("{'t0':1,'t1':2,'do':{'verb':'put'}}"), 3, "no field is the op"},
+      {Json("{'t0':1,'t1':2,'do':{'verb':'put'}}"), 3, "?op=do.verb"},
+      {Flat({"'op':1,'value':1"}), 3, "op=op\n  ?=1"},
       {Json("{'initial':5,'ops':[" + records + "]}"), 2, "--initial"},
       {Json("{'a':[" + records + "],'b':[" + records + "]}"), 2, "--join"},
   });
-  for (const char* map : {"", "key", "colour=x", "key=FIELD", "key=a,key=b", "ok=1,fail=1", "read=0,write=0"})
+  for (const char* map : {"", "key", "colour=x", "ok=1,fail=1", "read=0,write=0"})
     EXPECT_FALSE(format::FieldMap().Add(map).ok());
 }
 

@@ -119,7 +119,8 @@ std::string AsText(const FileVerdict& verdict, const TextOptions& options) {
   text +=
       options.color ? absl::StrCat(Control("\033["), color, "m", verdict.verdict, Control("\033[0m")) : verdict.verdict;
   if (verdict.basis.operations() == 0) {
-    return text + TerminalText(": " + verdict.reason + "\n" + List("ignored:", verdict.ignored));
+    const std::string map = verdict.map.empty() || options.is_one_of_many ? "" : "\n" + verdict.map;
+    return text + TerminalText(": " + verdict.reason + "\n" + List("ignored:", verdict.ignored) + map);
   }
   constexpr size_t kVerdictWidth = 16;
   if (!verdict.engine.empty() && verdict.verdict.size() < kVerdictWidth)
@@ -135,6 +136,7 @@ std::string AsJson(const FileVerdict& verdict) {
     if (!text.empty()) json[name] = text;
   };
   add("reason", verdict.reason);
+  add("map", verdict.map);
   add("format", verdict.format);
   add("model", verdict.model);
   add("consistency", verdict.consistency);

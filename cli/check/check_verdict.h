@@ -28,6 +28,7 @@ struct FileVerdict {
   CheckStatus status = CheckStatus::kUnusable;
   std::string verdict;  // Examples are "linearizable", "ambiguous" and "error".
   std::string reason;   // States in one line the error, or why there is no definite verdict.
+  std::string map;      // If something in the file has no meaning, this is the map to complete.
   std::string format;
   std::string model;
   std::string consistency;  // The consistency level is set only for histories of transactions.

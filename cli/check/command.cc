@@ -24,8 +24,8 @@
 #include "cli/escape.h"
 #include "cli/memory.h"
 #include "cli/terminal.h"
+#include "spec/linearizability/format/field_map.h"
 #include "spec/linearizability/format/output.h"
-#include "spec/linearizability/format/reading_table.h"
 #include "spec/linearizability/format/source.h"
 #include "spec/linearizability/one_line.h"
 
@@ -45,8 +45,8 @@ FILE may also be the recordings of cluster members that ran with --record-answer
 The program lockstep-check, which is built without the server, does not read recordings.
 
 The format is detected from the content: Jepsen's EDN, JSON, history.txt, logs and store directories; records of whole
-operations in JSON or CSV; Porcupine's events; the directories of etcd's robustness reports; or Lockstep's NDJSON and
-protobuf. Files may be in UTF-16 or compressed with gzip (spec/linearizability/format/FORMATS.md).
+operations in JSON, CSV or EDN; Porcupine's events; the directories of etcd's robustness reports; or Lockstep's NDJSON
+and protobuf. Files may be in UTF-16 or compressed with gzip (spec/linearizability/format/FORMATS.md).
 These defaults apply unless a file or an option overrides them, and the output lists those that were used:
   initial value        nil; for a bank, the balances that are read first; for a counter, 0
   a read of nil        Jepsen's EDN, JSON and text: no information, as in Knossos; otherwise the value was nil;
@@ -57,8 +57,8 @@ Exit status:
   0  every history is linearizable (the output says if it is not linearizable in the order of its log indices)
   1  a history is not linearizable
   2  invalid arguments or input, or an internal error
-  3  unknown: the budget ran out, no operation returned a result, an unused field may matter, the files look like parts
-     of one run, or a file has two interpretations of which only one is linearizable (the output names the options)
+  3  unknown: the budget ran out, no operation returned a result, a field, function or outcome has no meaning (the
+     output has a map to complete), the files look like parts of one run, or the verdict depends on a default
 With several files, 1 takes precedence over 2, and 2 over 3.)";
 
 struct Arguments : FileCheckOptions {
@@ -308,15 +308,12 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
          "--map",
          [read](const std::vector<std::string>& texts) {
            for (const std::string& text : texts) {
-             const absl::Status status = format::AddMapArgument(text, read);
+             const absl::Status status = read->map.AddArgument(text);
              if (!status.ok()) throw CLI::ValidationError(std::string(status.message()));
            }
          },
-         "The file's own names, as in client=who,call=t.from,return=t.to,read=0,ok=200, or a file of such\n"
-         "entries (see --print-map); may be repeated\n"
-         "fields: client, call, return, duration, time, op, key, scope, input, output, outcome, old, new,\n"
-         "swapped, found, error, pair, phase, records, ignore\n"
-         "values: invoke, ok, fail, unknown, absent (all with * as a wildcard), nil, scale, and each function")
+         "The meaning of the file's own names: a completed file of --print-map, or entries as in\n"
+         "client=who,call=t.from,return=t.to,read=0,ok=200; may be repeated")
       ->type_name("NAME=TEXT,...|FILE")
       ->allow_extra_args(false);
   app.add_option_function<std::vector<std::string>>(
@@ -324,9 +321,30 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
          [read](const std::vector<std::string>& names) {
            read->ignored_fields.insert(read->ignored_fields.end(), names.begin(), names.end());
          },
-         "Ignore this unused field, or with FUNCTION.NAME only that of one function; may be repeated")
+         "Ignore this field, or with FUNCTION.NAME only that of one function; may be repeated")
       ->type_name("NAME")
       ->allow_extra_args(false);
+}
+
+// Applies the options that stand in a map, unless the command line has them. Returns what is wrong, if anything.
+std::string ApplyOptionsOfMap(CLI::App& app, const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) {
+    const size_t equals = std::min(line.find('='), line.size());
+    CLI::Option* option = app.get_option_no_throw(line.substr(0, equals));
+    if (option == nullptr || equals == line.size() ||
+        !linearizability::format::IsOneOf(
+            option->get_name(),
+            {"--model", "--initial", "--nil-read", "--failed-cas", "--order", "--ties", "--missing-result",
+             "--missing-flag", "--missing-key", "--last-return", "--key-types", "--value-types", "--drain"}))
+      return absl::StrCat("--map: cannot use ", OneLine(line), "; a map may override a default, as in --initial=0");
+    if (option->count() != 0) continue;
+    try {
+      option->add_result(line.substr(equals + 1))->run_callback();
+    } catch (const CLI::ParseError& error) {
+      return absl::StrCat("--map: ", error.what());
+    }
+  }
+  return "";
 }
 
 }  // namespace
@@ -389,7 +407,7 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
          "The consistency level that transactions must satisfy (default: strict-serializable)")
       ->check(CLI::IsMember(levels));
   app.add_flag("--print-map", arguments.print_map,
-               "Instead of a verdict, print the role of each field and outcome, as a file for --map");
+               "Instead of a verdict, print a file for --map, which asks for whatever has no meaning yet");
   app.add_flag("--json", arguments.json, "Print one JSON object for each file, each on its own line");
   app.add_option("--junit", arguments.junit, "Write the verdicts as JUnit XML")->type_name("FILE");
   CLI::Option* page = app.add_option("--html", arguments.page, "Draw the history as an HTML page")->type_name("PAGE");
@@ -399,6 +417,10 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
   CLI::Option* copy =
       app.add_option("--write", arguments.copy, "Write the history as .edn, .ndjson or .pb")->type_name("NAME");
   if (const std::optional<int> status = ParseArguments(app, argc, argv, /*escapes_newlines=*/true)) return *status;
+  if (const std::string error = ApplyOptionsOfMap(app, arguments.read.map.options); !error.empty()) {
+    std::fprintf(stderr, "lockstep check: %s\n", TerminalText(error).c_str());
+    return kUnusable;
+  }
   arguments.files = WithWholeReports(arguments.files);
   const bool one_only = page->count() + certificate->count() + copy->count() > 0;
   const auto recordings = members == nullptr ? 0 : std::ranges::count_if(arguments.files, members->is_recording);

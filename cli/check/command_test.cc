@@ -68,27 +68,10 @@ TEST_F(CheckTest, WhereAFileCanBeMeantInTwoWaysBothAreTold) {
   EXPECT_TRUE(Has(run.out, "ambiguous")) << run.out;
   EXPECT_TRUE(Has(run.out,
                   "if keys begin as nil it is not linearizable, if they begin as 0, which is read and never "
-                  "written it is linearizable: pass --initial=0, or --initial=nil"))
+                  "written it is linearizable: pass --initial=nil, or --initial=0"))
       << run.out;
   EXPECT_EQ(Check({file, "--initial=0"}).status, 0);
   EXPECT_EQ(Check({file, "--initial=nil"}).status, 1);
-}
-
-TEST_F(CheckTest, ThePrintedMapSettlesNoDoubt) {
-  const char* const files[] = {
-      // The pattern of the first error also matches the second, in which the key hides a word.
-      R"({"start":1,"end":2,"op":"put","key":"a","value":4,"error":"put a: read timed out"}
-         {"start":3,"end":4,"op":"put","key":"read","value":5,"error":"put read: read timed out"}
-         {"start":5,"end":6,"op":"get","key":"read","value":5})",
-      // The flag keeps its role if another field is the result.
-      R"({"start":1,"end":2,"span":"p","request":{"op":"get","key":"a"},"response":{"value":0,"found":false}}
-         {"start":3,"end":4,"span":"q","request":{"op":"get","key":"b"},"response":{"value":0,"found":false}})",
-  };
-  for (const char* text : files) {
-    const std::string file = Save("records.json", text);
-    const std::string map = Save("records.map", Check({file, "--print-map"}).out);
-    EXPECT_EQ(Check({file, "--map", map}).status, Check({file}).status) << text;
-  }
 }
 
 TEST_F(CheckTest, TimeEndsASearch) {
@@ -157,7 +140,7 @@ TEST_F(CheckTest, AModelOfYourOwn) {
   run = Check({"--model=lock", good});
   EXPECT_EQ(run.status, 2);
   EXPECT_TRUE(Has(run.error, "lock is none of register, key-value")) << run.error;
-  EXPECT_EQ(Check({model, good, "--html=" + Path("x.html")}).status, 2);
+  EXPECT_EQ(Check({model, good, "--certificate=" + Path("x.json")}).status, 2);
 }
 
 TEST_F(CheckTest, UnknownIsThree) {

@@ -1,9 +1,9 @@
-// The property: in no dialect does a violation pass or a valid history fail, and the advice leads to the right verdict.
+// The property: in no dialect does a violation pass or a valid history fail, with no options, with the printed map, or
+// with its suggestions accepted. One edit of that map leads to the verdict.
 // The environment variables DIALECTS and FIRST_DIALECT select the seeds.
 #include <fnmatch.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "cli/check/command.h"
 #include "cli/check/dialects.h"
@@ -22,39 +22,74 @@
 namespace lockstep::cli {
 namespace {
 
-// Author plays the person who wrote the file. That person passes an option only if the checker asks for it.
-class Author {
+std::vector<std::string> LinesOf(const std::string& text) { return absl::StrSplit(text, '\n'); }
+
+// Removes the ? from each line that suggests a role or a meaning, except those that waive the check of a result.
+std::string WithSuggestions(const std::string& map) {
+  std::string accepted;
+  for (std::string line : LinesOf(map)) {
+    const size_t mark = line.find_first_not_of(' ');
+    if (mark != std::string::npos && line[mark] == '?' && line[mark + 1] != '=' && !line.ends_with('='))
+      line.erase(mark, 1);
+    accepted += line + "\n";
+  }
+  return accepted;
+}
+
+// Returns the meaning of the values that `pattern` matches, or "?" if there is none.
+std::string MeaningOf(const std::string& pattern, const Dialect& dialect) {
+  for (const auto& [value, meaning] : dialect.meanings) {
+    if (fnmatch(pattern.c_str(), value.c_str(), 0) == 0) return meaning;
+  }
+  return "?";
+}
+
+// Edits the map as the file's author would, who answers only the questions that it has.
+std::string Completed(const std::string& map, const Dialect& dialect) {
+  std::string edited, field, role;
+  for (const std::string& line : LinesOf(map)) {
+    const std::string text = line.substr(line.find('=') + 1);
+    if (line.starts_with("# ") && dialect.settings.contains(line.substr(2))) {
+      edited += line.substr(2);
+    } else if (line.starts_with("  ?unit=")) {
+      edited += dialect.units.contains(field) ? "  unit=" + dialect.units.at(field) : line;
+    } else if (line.starts_with("  ?") && (role == "op" || role == "phase" || role == "outcome" || role == "error")) {
+      edited += absl::StrCat("  ", MeaningOf(text, dialect), "=", text);
+    } else if (!line.empty() && (line[0] == '?' || absl::ascii_isalpha(line[0]))) {
+      field = text;
+      role = dialect.roles.contains(field) ? dialect.roles.at(field) : "";
+      edited += role.empty() ? line : absl::StrCat(role, "=", field);
+    } else {
+      edited += line;
+    }
+    edited += '\n';
+  }
+  return edited;
+}
+
+// A Trial checks one dialect.
+class Trial {
  public:
-  explicit Author(const Dialect& dialect) : dialect_(dialect) { Store(history_, dialect.text); }
+  explicit Trial(const Dialect& dialect) : dialect_(dialect) { Store(history_, dialect.text); }
 
   // Returns what went wrong, or an empty string.
-  std::string Play() {
-    constexpr int kRoundsMax = 30;
-    size_t named = 0;
-    for (int round = 0; round < kRoundsMax; ++round) {
-      const nlohmann::json verdict = nlohmann::json::parse(Run(options_, "--json"));
-      const int status = verdict["status"];
-      if (status < 0) return "options rejected";
-      if (status < 2 && (status == 0) != dialect_.is_linearizable) return "wrong verdict";
-      if (status != 2 && (round == 0 || status < 2) && StatusWithPrintedMap() != status) return "the map differs";
-      if (status < 2) return "";
-      if (status == 2) {
-        // The error lists the fields, and asks for their roles.
-        if (named == dialect_.names.size()) return "refused";
-        options_.push_back("--map=" + dialect_.names[named++]);
-        continue;
-      }
-      std::vector<std::string> advice = verdict["decidingOptions"];
-      for (std::string& option : advice) option = WithRole(option);
-      const auto right = std::ranges::find_if(advice, [&](const std::string& option) { return IsRight(option); });
-      // The checker does not advise an option that makes the check vacuous, even if it is right.
-      if (right == advice.end()) return dialect_.is_linearizable && dialect_.is_vacuous ? "" : "no right advice";
-      options_.push_back(Unquoted(*right));
-    }
-    return "endless advice";
+  std::string Run() {
+    const int wrong = dialect_.is_linearizable ? 1 : 0;
+    const nlohmann::json bare = Check("");
+    needs_map_ = bare.contains("map");
+    if (bare["status"] == wrong) return "wrong verdict without options";
+    if (bare["status"] == 2) return "refused without a map";
+    const std::string map = Command({"--print-map"});
+    if (needs_map_ && bare["map"] != map) return "the verdict has another map";
+    if (Check(map)["status"] != bare["status"]) return "the printed map settles something";
+    if (Check(WithSuggestions(map))["status"] == wrong) return "wrong verdict with the suggestions";
+    const nlohmann::json edited = Check(Completed(map, dialect_));
+    if (edited["status"] == wrong) return "wrong verdict with the completed map";
+    const bool is_vacuous = dialect_.is_linearizable && edited.value("reason", "").contains("proves nothing");
+    return edited["status"] == 1 - wrong || is_vacuous ? "" : "no verdict after one edit";
   }
 
-  bool needed_options() const { return !options_.empty(); }
+  bool needs_map() const { return needs_map_; }
   const std::string& transcript() const { return transcript_; }
 
  private:
@@ -62,99 +97,57 @@ class Author {
     std::remove(path.c_str());
     std::ofstream(path, std::ios::binary) << text;
   }
-  static std::string Unquoted(const std::string& option) {
-    return absl::StrReplaceAll(option, {{"--map ", "--map="}, {"'\\''", "'"}, {"'", ""}});
-  }
 
-  std::string Run(std::vector<std::string> arguments, const std::string& mode) {
-    arguments.insert(arguments.begin(), {"check", history_, mode});
+  std::string Command(std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), {"check", history_});
     std::vector<char*> argv;
     argv.reserve(arguments.size());
     for (std::string& argument : arguments) argv.push_back(argument.data());
     testing::internal::CaptureStdout();
     testing::internal::CaptureStderr();
     RunCheckCommand(static_cast<int>(argv.size()), argv.data());
-    const std::string output = testing::internal::GetCapturedStdout(), errors = testing::internal::GetCapturedStderr();
-    transcript_ = absl::StrCat(mode == "--json" && map_text_.empty() ? "" : transcript_, "$ ",
-                               absl::StrJoin(arguments.begin() + 2, arguments.end(), " "), "\n", output, errors);
-    return output.empty() ? "{\"status\":-1}" : output;
+    transcript_ = testing::internal::GetCapturedStderr();
+    return testing::internal::GetCapturedStdout();
   }
 
-  // The printed map must replace the options that went into it, and settle nothing else.
-  int StatusWithPrintedMap() {
-    map_text_ = Run(options_, "--print-map");
-    Store(map_, map_text_);
-    std::vector<std::string> rest = {"--map=" + map_};
-    for (const std::string& option : options_) {
-      if (!option.starts_with("--map") && !option.starts_with("--ignore-field")) rest.push_back(option);
-    }
-    const int status = nlohmann::json::parse(Run(rest, "--json"))["status"];
-    map_text_.clear();
-    return status;
-  }
-
-  // Fills in the role if the advice leaves that to the author.
-  std::string WithRole(const std::string& option) const {
-    for (const std::string& name : dialect_.names) {
-      if (option == "--map ROLE" + name.substr(name.find('='))) return "--map " + name;
-    }
-    return option;
-  }
-
-  bool IsRight(const std::string& quoted) const {
-    const std::string option = Unquoted(quoted);
-    if (!option.starts_with("--map=")) return dialect_.truths.contains(option);
-    const std::vector<std::string> entries = absl::StrSplit(option.substr(option.find('=') + 1), ',');
-    const bool is_of_flag = std::ranges::any_of(dialect_.names, [&](const std::string& name) {
-      return name.starts_with("found=") && entries[0].ends_with(name.substr(name.find('=')));
-    });
-    if (is_of_flag) return option.starts_with("--map=found=");
-    return std::ranges::all_of(entries, [&](const std::string& entry) { return IsRightEntry(entry); });
-  }
-
-  bool IsRightEntry(const std::string& entry) const {
-    const std::string role = entry.substr(0, entry.find('=')), text = entry.substr(role.size() + 1);
-    const auto has = [&](const std::string& name) { return std::ranges::count(dialect_.names, name) != 0; };
-    if (has(entry) || dialect_.truths.contains(entry)) return true;
-    bool matches = false;
-    for (const auto& [outcome, meaning] : dialect_.meanings) {
-      if (fnmatch(text.c_str(), outcome.c_str(), 0) != 0) continue;
-      if (meaning != role) return false;
-      matches = true;
-    }
-    return matches;
+  nlohmann::json Check(const std::string& map) {
+    Store(map_, map);
+    const std::string output = map.empty() ? Command({"--json"}) : Command({"--json", "--map", map_});
+    nlohmann::json verdict = nlohmann::json::parse(output.empty() ? R"({"status":2})" : output);
+    for (const std::string& line : LinesOf(map)) transcript_ += line.empty() || line[0] == '#' ? "" : line + "\n";
+    absl::StrAppend(&transcript_, verdict.value("verdict", ""), ": ", verdict.value("reason", ""), "\n");
+    return verdict;
   }
 
   const Dialect& dialect_;
   const std::string history_ = testing::TempDir() + "/dialect", map_ = history_ + ".map";
-  std::vector<std::string> options_;
-  std::string map_text_, transcript_;
+  std::string transcript_;
+  bool needs_map_ = false;
 };
 
-TEST(DialectTest, NoWrongVerdictAndTheAdviceLeadsToTheRightOne) {
+TEST(DialectTest, NoWrongVerdictAndOneEditLeadsToTheRightOne) {
   const auto setting = [](const char* name, uint64_t otherwise) {
     return std::getenv(name) == nullptr ? otherwise : std::strtoull(std::getenv(name), nullptr, 10);
   };
-  const uint64_t first = setting("FIRST_DIALECT", 0), count = setting("DIALECTS", 2000);
-  uint64_t valid = 0, without_options = 0;
+  const uint64_t first = setting("FIRST_DIALECT", 0), count = setting("DIALECTS", 1000);
+  uint64_t valid = 0, without_map = 0;
   std::map<std::string, int> failures;
   for (uint64_t seed = first; seed < first + count; ++seed) {
     const Dialect dialect = MakeDialect(seed);
-    Author author(dialect);
-    const std::string failure = author.Play();
+    Trial trial(dialect);
+    const std::string failure = trial.Run();
     valid += dialect.is_linearizable;
-    without_options += !author.needed_options();
+    without_map += !trial.needs_map();
     if (failure.empty() || ++failures[failure] > 4) continue;
-    ADD_FAILURE() << failure << " for seed " << seed << (dialect.is_linearizable ? ", valid, " : ", invalid, ")
-                  << absl::StrJoin(dialect.names, ",") << "\n"
-                  << dialect.text << author.transcript();
+    ADD_FAILURE() << failure << " for seed " << seed << (dialect.is_linearizable ? ", valid\n" : ", invalid\n")
+                  << dialect.text << trial.transcript();
   }
-  std::printf("%s\n", absl::StrCat(count, " dialects, ", valid, " valid, ", without_options, " without options; ",
-                                   "failures: {", absl::StrJoin(failures, ", ", absl::PairFormatter(": ")), "}")
+  std::printf("%s\n", absl::StrCat(count, " dialects, ", valid, " valid, ", without_map, " without a map; failures: {",
+                                   absl::StrJoin(failures, ", ", absl::PairFormatter(": ")), "}")
                           .c_str());
   EXPECT_GE(valid, count / 4);
   EXPECT_GE(count - valid, count / 4);
-  EXPECT_GE(without_options, count / 20);
+  EXPECT_GE(without_map, count / 100);
 }
 
 }  // namespace

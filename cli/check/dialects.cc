@@ -27,7 +27,22 @@ struct Op {
   Outcome outcome;
   int64_t begin, end, value, expected;
   int request, attempt = 1;
+  uint32_t site = 0;
+  bool has_other_status = false;  // If true, the write succeeded with a status of its own.
+  bool is_put_if_absent = false;
 };
+
+// Plants a bug that would vanish if a site were taken for a key, a status for a failure, or a condition were dropped.
+void PlantBug(uint32_t bug, std::vector<Op>& ops) {
+  for (Op& op : ops) {
+    if (bug == 0) op.site = std::exchange(op.key, 0);
+    if (op.kind != Kind::kWrite) continue;
+    op.has_other_status = bug == 1 && op.outcome == Outcome::kFail;
+    if (op.has_other_status) op.outcome = Outcome::kOk;
+    op.is_put_if_absent = bug == 2 && op.outcome != Outcome::kFail;
+    if (op.is_put_if_absent) op.kind = Kind::kCompareAndSet, op.expected = 0;
+  }
+}
 
 std::vector<Op> MakeOps(const lin::Choose& choose) {
   const bool has_cas = choose(3) == 0, has_deletes = !has_cas && choose(2) == 0;
@@ -60,7 +75,7 @@ std::vector<Op> MakeOps(const lin::Choose& choose) {
           number(from.expected),
           static_cast<int>(id)};
     if (op.kind == Kind::kWrite && op.value == 0) op.kind = Kind::kDelete;
-    if (op.kind != Kind::kCompareAndSet && choose(12) == 0) op.outcome = reads ? Outcome::kUnknown : Outcome::kFail;
+    if (op.kind != Kind::kCompareAndSet && choose(8) == 0) op.outcome = reads ? Outcome::kUnknown : Outcome::kFail;
     if (op.outcome == Outcome::kOk && ops.size() < 6 && choose(12) == 0) {
       ops.push_back(op);
       ops.back().outcome = Outcome::kUnknown;
@@ -70,6 +85,7 @@ std::vector<Op> MakeOps(const lin::Choose& choose) {
     }
     ops.push_back(op);
   }
+  PlantBug(choose(8), ops);
   return ops;
 }
 
@@ -131,40 +147,24 @@ class Writer {
     }
     if (is_joined_) std::ranges::stable_sort(rows, {}, &std::pair<uint32_t, Object>::first);
     if (layout_ == kCsv) WriteCsv(rows);
-    for (const auto& [client, row] : rows) out_.text += layout_ == kCsv ? "" : AsObject(row, layout_ == kEdn) + "\n";
-    std::erase_if(out_.names, [&](const std::string& name) {
-      return !out_.text.contains(name.substr(name.find_last_of("=.") + 1));
-    });
-    const std::string& result = paths_["output"];
-    for (const char* function : {"cas.", "delete."}) {
-      if (is_padded_)
-        out_.truths.insert(absl::StrCat("--ignore-field=", function, result.substr(result.find('.') + 1)));
-    }
+    for (const auto& [client, row] : rows) out_.text += layout_ == kCsv ? "" : AsObject(row, is_edn_) + "\n";
     // In Jepsen's files, a cas that fails with an error is by definition not a failed comparison.
     using FailedCas = lin::Semantics::FailedCompareAndSet;
-    const bool is_fact = layout_ != kEdn || outcomes_ != kWordsAndErrors;
-    out_.truths.insert(is_fact ? "--failed-cas=fact" : "--failed-cas=dropped");
+    const bool is_fact = layout_ != kEvents || !is_edn_ || outcomes_ != kWordsAndErrors;
+    out_.settings.insert(is_fact ? "--failed-cas=fact" : "--failed-cas=dropped");
     out_.is_linearizable = IsLinearizable(ops_, is_fact ? FailedCas::kFact : FailedCas::kDropped);
-    out_.is_vacuous = std::ranges::none_of(ops_, [&](const Op& op) {
-      const auto precedes = [&](const Op& write) {
-        return write.kind != Kind::kRead && write.outcome == Outcome::kOk && write.key == op.key &&
-               write.end < op.begin;
-      };
-      return op.outcome == Outcome::kOk && (op.kind == Kind::kRead || op.kind == Kind::kCompareAndSet) &&
-             std::ranges::any_of(ops_, precedes);
-    });
     return std::move(out_);
   }
 
  private:
-  enum Layout { kFlat, kNested, kCsv, kEvents, kEdn, kPorcupine };
+  enum Layout { kFlat, kNested, kCsv, kEvents, kPairs, kPorcupine };
   enum Outcomes { kWords, kCodes, kErrors, kWordsAndErrors };
   enum Absence { kNull, kZero, kFlag, kOutcome, kOmitted };
   enum Timeout { kSaysSo, kNoEnd, kGreatestEnd };
   enum Clock { kTicks, kNanoseconds, kSeconds, kZoned, kZoneless };
 
   bool HasEvents() const { return layout_ >= kEvents; }
-  bool HasTypes() const { return layout_ == kEvents || layout_ == kEdn; }
+  bool HasTypes() const { return layout_ == kEvents; }
   std::string Pick(const std::vector<std::string>& texts) {
     return texts[choose_(static_cast<uint32_t>(texts.size()))];
   }
@@ -175,7 +175,9 @@ class Writer {
   }
 
   void ChooseConventions() {
+    is_plain_ = choose_(6) == 0;
     layout_ = static_cast<Layout>(choose_(6));
+    is_edn_ = layout_ != kCsv && layout_ != kPorcupine && choose_(3) == 0;
     outcomes_ = static_cast<Outcomes>(choose_(4));
     absence_ = static_cast<Absence>(choose_(5));
     if ((absence_ == kFlag && HasTypes()) || (absence_ == kOmitted && layout_ == kCsv)) absence_ = kNull;
@@ -186,7 +188,7 @@ class Writer {
     is_joined_ = layout_ != kPorcupine && choose_(3) == 0;
     has_text_values_ = choose_(2) == 0;
     has_keys_ = std::ranges::any_of(ops_, [](const Op& op) { return op.key != 0; }) || choose_(2) == 0;
-    is_padded_ = layout_ != kFlat && layout_ != kCsv && absence_ == kZero;
+    is_padded_ = (layout_ == kNested || layout_ == kPorcupine) && absence_ == kZero;
     if (choose_(4) == 0) keys_ = {"timeout", "leader"};
     const bool has_codes = outcomes_ == kCodes, has_own_words = choose_(3) == 0;
     const auto status = [&](const char* code, const std::vector<std::string>& usual) {
@@ -195,29 +197,30 @@ class Writer {
     statuses_ = {{"ok", status("200", {"ok", "SUCCESS"})},
                  {"fail", status("409", {"fail", "aborted"})},
                  {"unknown", status("503", {"unknown", "timeout"})},
-                 {"absent", status("404", {"not_found", "absent"})}};
+                 {"absent", status("404", {"not_found", "absent"})},
+                 {"other", has_codes ? "208" : Word()}};
     errors_ = {
         {"fail", Pick({"precondition failed for @", "rejected: no quorum needed", Word()})},
         {"unknown", Pick({"context deadline exceeded", "get @: i/o timeout", "lost contact with 10.0.0.1:2379",
                           "node not found", Word()})},
         {"absent", Pick({"rpc error: code = NotFound desc = @", "no such key: @", "'@'", "connect miss", Word()})}};
-    out_.truths = {"--order=time",        "--ties=overlap",   "--last-return=response",
-                   "--missing-flag=true", "--nil-read=value", "--initial=nil"};
-    out_.truths.insert(absence_ == kOmitted ? "--missing-result=nil" : "--missing-result=unknown");
-    if (absence_ == kOutcome) out_.truths.insert("--missing-result=nil"), out_.truths.erase("--missing-result=unknown");
-    if (absence_ == kZero) {
-      for (const char* option : {"--nil-read=value", "--initial=nil"}) out_.truths.erase(option);
-      out_.truths.insert(
-          {has_text_values_ ? "nil=\"\"" : "nil=0", has_text_values_ ? "--initial=\"\"" : "--initial=0"});
+    out_.settings = {"--nil-read=value", "--missing-flag=true"};
+    if (absence_ >= kOutcome) out_.settings.insert("--missing-result=nil");
+    if (absence_ == kZero) out_.settings.insert(has_text_values_ ? "nil=\"\"" : "nil=0");
+    for (const std::string function : {"read", "write", "cas", "delete"}) {
+      functions_[function] = !is_plain_ && choose_(4) == 0 ? Word() : function;
+      out_.meanings[functions_[function]] = function;
     }
+    out_.meanings.insert({{"put_if_absent", "cas"}, {"send", "invoke"}, {"recv", "return"}});
   }
 
   // Gives the role a field, which has a usual name in three cases of four.
   void Name(const std::string& role, const std::string& parent, const std::vector<std::string>& usual) {
-    const std::string name = choose_(4) == 0 && !(layout_ == kPorcupine && role == "client") ? Word() : Pick(usual);
+    const std::string name =
+        !is_plain_ && choose_(4) == 0 && !(layout_ == kPorcupine && role == "client") ? Word() : Pick(usual);
     paths_[role] = parent + name;
     const std::string inner = layout_ == kPorcupine && !parent.empty() ? parent == in_ ? "input." : "output." : parent;
-    out_.names.push_back(absl::StrCat(role, "=", inner, name));
+    out_.roles[inner + name] = role == "input" && parent.empty() ? "value" : role;
   }
 
   void ChooseNames() {
@@ -227,11 +230,14 @@ class Writer {
     Name("op", in_, {"op", "f"});
     Name("input", in_, {"value"});
     if (in_.empty()) paths_["output"] = paths_["input"];
-    if (HasTypes()) out_.names.push_back("output=" + paths_["input"]);
     Name("client", "", {HasTypes() ? "process" : "ClientId", "client"});
     if (!in_.empty()) Name("output", result_, {"value", "result"});
     if (has_keys_) Name("key", in_, {"key", "k"});
-    if (HasTypes()) Name("time", "", {"time", "timestamp", "ts", "wall_time"});
+    if (HasTypes() || layout_ == kPairs) Name("time", "", {"time", "timestamp", "ts", "wall_time"});
+    if (layout_ == kPairs) Name("phase", "", {"dir", "event"});
+    if (layout_ == kPairs && choose_(2) == 0) Name("pair", "", {"id", "request_id"});
+    if (has_keys_ && choose_(4) == 0) Name("scope", in_, {"table", "db"});
+    if (!HasTypes() && choose_(2) == 0) Name("old", in_, {"old", "expected"});
     const std::string duration = Pick({"duration", "latency_ms", "elapsed_us"});
     if (has_duration_) Name("duration", "", {duration});
     if (!HasEvents() && !has_duration_) Name("return", "", {"end", "Return", "finished_at"});
@@ -239,17 +245,19 @@ class Writer {
       const std::string& name = paths_["duration"];
       const double start_unit = clock_ == kTicks ? 1e6 : clock_ == kSeconds ? 1e9 : 1;
       duration_unit_ = name == "latency_ms" ? 1e6 : name == "elapsed_us" ? 1e3 : clock_ >= kZoned ? 1e6 : start_unit;
-      out_.truths.insert(absl::StrCat("scale=", duration_unit_ / start_unit));
+      const std::map<double, std::string> units = {{1, "ns"}, {1e3, "us"}, {1e6, "ms"}, {1e9, "s"}};
+      out_.units = {{paths_["call"], units.at(start_unit)}, {name, units.at(duration_unit_)}};
     }
     if (outcomes_ != kErrors && !(HasTypes() && outcomes_ == kWordsAndErrors))
       Name("outcome", result_, {"status", "outcome"});
     if (outcomes_ >= kErrors) Name("error", result_, {"error", "err"});
     if (absence_ == kFlag) Name("found", result_, {"found", "exists"});
-    for (const char* extra : {"node", "trace", "region", "run", "attempt", "request_id", "final?"}) {
-      if (choose_(5) != 0) continue;
+    for (const char* extra : {"node", "trace", "region", "run", "attempt", "serial", "final?", "dc"}) {
+      if ((is_plain_ || choose_(5) != 0) && (extra != std::string("dc") || std::ranges::none_of(ops_, &Op::site)))
+        continue;
       const std::string name = choose_(3) == 0 ? Word() : extra;
       extras_[extra] = name;
-      out_.truths.insert("--ignore-field=" + name);
+      out_.roles[name] = "ignore";
     }
   }
 
@@ -271,10 +279,15 @@ class Writer {
   }
 
   void AddRequest(const Op& op, Object* row) const {
-    constexpr const char* kFunctions[] = {"get", "put", "cas", "append", "delete"};
-    Set("op", InQuotes(kFunctions[static_cast<int>(op.kind)]), row);
-    Set("key", InQuotes(keys_[op.key]), row);
-    if (op.kind == Kind::kCompareAndSet) {
+    constexpr const char* kFunctions[] = {"read", "write", "cas", "append", "delete"};
+    Set("op", InQuotes(op.is_put_if_absent ? "put_if_absent" : functions_.at(kFunctions[static_cast<int>(op.kind)])),
+        row);
+    Set("key", InQuotes(keys_[paths_.contains("scope") ? 0 : op.key]), row);
+    Set("scope", absl::StrCat(op.key), row);
+    if (op.kind == Kind::kCompareAndSet && (paths_.contains("old") || (op.is_put_if_absent && !HasTypes()))) {
+      if (op.expected != 0) Set("old", Text(op.expected), row);
+      Set("input", Text(op.value), row);
+    } else if (op.kind == Kind::kCompareAndSet) {
       const std::string expected = op.expected == 0 && absence_ != kZero ? "null" : Text(op.expected);
       Set("input", "[" + expected + "," + Text(op.value) + "]", row);
     } else if (op.kind == Kind::kWrite || (is_padded_ && !HasTypes())) {
@@ -293,7 +306,8 @@ class Writer {
     if (has_result) Set("found", op.value != 0 ? "true" : "false", row);
     if (!has_result && is_padded_ && !HasTypes()) Set("output", Text(0), row);
     if (meaning == "unknown" && timeout_ != kSaysSo) return meaning;
-    const std::string status = outcomes_ == kWordsAndErrors && meaning != "ok" ? "error" : statuses_[meaning];
+    const std::string status =
+        outcomes_ == kWordsAndErrors && meaning != "ok" ? "error" : statuses_[op.has_other_status ? "other" : meaning];
     Set("outcome", outcomes_ == kCodes ? status : InQuotes(status), row);
     if (status != "error") out_.meanings[status] = meaning;
     if (meaning == "ok") return meaning;
@@ -310,7 +324,8 @@ class Writer {
         {"region", InQuotes(op.client % 2 == 0 ? "eu" : "us")},
         {"run", "\"nightly\""},
         {"attempt", absl::StrCat(op.attempt)},
-        {"request_id", absl::StrCat(1000 + op.request)},
+        {"dc", InQuotes(op.site == 0 ? "east" : "west")},
+        {"serial", absl::StrCat(1000 + op.request)},
         {"final?", op.kind == Kind::kRead && op.request + 3 >= static_cast<int>(ops_.size()) ? "true" : ""}};
     for (const auto& [extra, name] : extras_) {
       if (!values.at(extra).empty()) row->emplace_back(name, values.at(extra));
@@ -321,7 +336,7 @@ class Writer {
     const Op& op = ops_[index];
     Object row;
     Set("client", absl::StrCat(op.client), &row);
-    if (layout_ != kPorcupine || !completes) AddRequest(op, &row);
+    if (layout_ < kPairs || !completes) AddRequest(op, &row);
     const std::string meaning = completes ? AddResponse(op, &row) : "";
     AddExtras(op, &row);
     if (HasTypes()) {
@@ -332,7 +347,11 @@ class Writer {
                                : meaning == "ok"              ? "ok"
                                                               : "fail";
       row.emplace_back("type", InQuotes(type));
-      if (layout_ == kEdn) Set("client", InQuotes(absl::StrCat("c", op.client)), &row);
+      if (is_edn_) Set("client", InQuotes(absl::StrCat("c", op.client)), &row);
+      Set("time", Time(completes ? op.end : op.begin), &row);
+    } else if (layout_ == kPairs) {
+      Set("phase", InQuotes(completes ? "recv" : "send"), &row);
+      Set("pair", absl::StrCat(op.request), &row);
       Set("time", Time(completes ? op.end : op.begin), &row);
     } else if (layout_ == kPorcupine) {
       for (auto& [path, value] : row) path = absl::StrReplaceAll(path, {{"in.", "Value."}, {"out.", "Value."}});
@@ -378,10 +397,12 @@ class Writer {
   Timeout timeout_ = kSaysSo;
   Clock clock_ = kTicks;
   bool has_duration_ = false, is_joined_ = false, has_text_values_ = false, has_keys_ = false, is_padded_ = false;
+  bool is_edn_ = false;
+  bool is_plain_ = false;     // If true, the fields have usual names, and only a site is added.
   double duration_unit_ = 1;  // This is in nanoseconds.
   std::vector<std::string> keys_ = {"k1", "k2"};
   std::string in_, result_;  // These are the paths of the input and the output object, with a final dot.
-  std::map<std::string, std::string> paths_, extras_, statuses_, errors_;
+  std::map<std::string, std::string> paths_, extras_, functions_, statuses_, errors_;
   Dialect out_;
 };
 

@@ -1,5 +1,4 @@
-// Tests that cells stay texts, that doubts are plausible, that advice is safe, and that parts of a run are not judged
-// alone.
+// Tests that cells stay texts, that only names and maps give meanings, and that parts of a run are not judged alone.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -76,7 +75,7 @@ TEST(PartsTest, AreJoinedOrWithheld) {
     EXPECT_THAT(stale.text, testing::AllOf(HasSubstr("part2:1)"), HasSubstr("part1:2)")));
   }
   EXPECT_EQ(StatusOf({At(1, "'client':1,'op':'add','value':2"), At(3, "'client':2,'op':'read','value':2")}), 3);
-  EXPECT_THAT(CheckTexts({At(1, "'op':'get'"), "\n" + At(3, "'op':7")}, {"--join"}).text, HasSubstr("part2:2:"));
+  EXPECT_THAT(CheckTexts({At(1, "'op':'get'"), "\n" + At(3, "'op':'put'")}, {"--join"}).text, HasSubstr("part2:2:"));
 }
 
 TEST(PartsTest, IndependentHistoriesAreJudgedAlone) {
@@ -156,86 +155,102 @@ TEST(DoubtsTest, NoResponseNeverMeansNotFound) {
   EXPECT_EQ(StatusOf({InTurn({"'op':'put','value':4", "'op':'get','error':'session_timeout was not found'"})}), 3);
 }
 
-TEST(DoubtsTest, NoAdviceMakesTheCheckVacuous) {
-  EXPECT_EQ(StatusOf({InTurn({"'id':'a','op':'put','value':4", "'id':'b','op':'get','value':null"})}), 1);
-  const std::string lost = InTurn(
-      {"'tag':'a','op':'put','value':4", "'tag':'b','op':'get','value':null", "'tag':'b','op':'get','value':null"});
-  const Printed doubtful = CheckTexts({lost});
-  EXPECT_EQ(doubtful.status, 3);
-  EXPECT_THAT(doubtful.text, testing::AllOf(HasSubstr("pass --ignore-field=tag"), Not(HasSubstr("key=tag"))));
-  EXPECT_THAT(doubtful.text, Not(HasSubstr("impossible")));
+// Returns the option for a map file with this text.
+std::vector<std::string> MapFile(const std::string& text) {
+  const std::string path = testing::TempDir() + "/edited.map";
+  std::ofstream(path, std::ios::binary) << text;
+  return {"--map=" + path};
+}
+
+TEST(MapTest, APassSaysIfNoReadCouldFail) {
+  const std::string lost = InTurn({"'tag':'a','op':'put','value':4", "'tag':'b','op':'get','value':null"});
   EXPECT_THAT(CheckTexts({lost}, {"--map=key=tag"}).text, HasSubstr("no read could have failed"));
   EXPECT_THAT(CheckTexts({Table("1", "2", "2")}).text, Not(HasSubstr("no read could have failed")));
 }
 
-TEST(DoubtsTest, ACounterexampleHoldsUnderEveryReading) {
-  // If the write of 5 failed, the first read is right. The last read is wrong in any case.
-  const std::string put = "'op':'put','value':", get = "'op':'get','rc':2,'value':";
-  const Printed common =
-      CheckTexts({InTurn({put + "4,'rc':2", put + "5,'rc':7", get + "4", put + "6,'rc':2", get + "4"})});
-  EXPECT_EQ(common.status, 1);
-  EXPECT_THAT(common.text, testing::AllOf(HasSubstr("write 6"), Not(HasSubstr("write 5"))));
-  // One of the two exchanges is impossible, and only the meaning of the flag says which.
-  const std::string cas = "'op':'cas','old':8,'new':5,'output':{'ok':true,'odd':";
-  const Printed none = CheckTexts({InTurn({put + "4", cas + "true}", cas + "false}", "'op':'get','value':4"})});
-  EXPECT_EQ(none.status, 1);
-  EXPECT_THAT(none.text, testing::AllOf(HasSubstr("not the same one"), Not(HasSubstr("impossible"))));
-}
-
-TEST(DoubtsTest, RecordsThatAlternateAreNoCallsAndReturns) {
-  const Printed printed =
-      CheckTexts({"{'who':1,'cell':'a','op':'put','value':4,'t0':10,'t1':15}{'who':1,'cell':'b','op':'put','value':5,'"
-                  "t0':20,'t1':25}"
-                  "{'who':1,'cell':'a','op':'get','got':4,'t0':30,'t1':35}{'who':1,'cell':'b','op':'get','got':5,'t0':"
-                  "40,'t1':45}"});
-  EXPECT_THAT(printed.text, testing::AllOf(HasSubstr("4 operations"), HasSubstr("key=cell")));
-}
-
-TEST(DoubtsTest, ServersThatSeeOnlyTheirOwnWritesAreNoKeys) {
+TEST(MapTest, SitesThatSeeOnlyTheirOwnWritesAreNoKeys) {
   std::vector<std::string> records;
   records.reserve(40);
-  for (int i = 0; i < 40; ++i) {
+  for (int i = 0; i < 40; ++i)
     records.push_back(
-        absl::StrCat("'node':", i % 2, ",'op':'", i % 4 < 2 ? "put" : "get", "','value':", 1 + i - (i & 2)));
-  }
-  EXPECT_EQ(StatusOf({InTurn(records)}), 3);
+        absl::StrCat("'db':", i % 2, ",'op':'", i % 4 < 2 ? "put" : "get", "','value':", 1 + i - (i & 2)));
+  const std::string text = InTurn(records);
+  EXPECT_THAT(CheckTexts({text}).text, testing::AllOf(HasSubstr("unknown field \"db\""), HasSubstr("\n?=db\n")));
+  EXPECT_EQ(StatusOf({text}, {"--map=call=start,return=end,op=op,value=value"}), 3);
+  EXPECT_EQ(StatusOf({text}, {"--map=ignore=db"}), 1);
+  EXPECT_EQ(StatusOf({text}, {"--map=key=db"}), 0);
 }
 
-// Returns records that write to two tables, and then read both. The store keeps them apart unless it `is_confused`.
-std::string TwoTables(const std::string& field, const std::string& key, bool is_confused) {
-  std::vector<std::string> records;
-  for (int i = 0; i < 40; ++i) {
-    const bool writes = i % 4 < 2;
-    const int written_by = writes ? i : is_confused ? (i - 2) | 1 : i - 2;
-    records.push_back(absl::StrCat(key, "'", field, "':'t", i % 2, "','client':0,'op':'", writes ? "put" : "get",
-                                   "','value':", 1 + written_by));
-  }
-  return InTurn(records);
-}
-
-TEST(DoubtsTest, AStoreThatConfusesTablesOrKeysDoesNotPass) {
-  for (const char* field : {"table", "ns", "index", "tenant_id"}) {
-    EXPECT_EQ(StatusOf({TwoTables(field, "'key':'a',", false)}), 0) << field;
-    const std::string confused = TwoTables(field, "'key':'a',", true), option = absl::StrCat("scope=", field);
-    const Printed printed = CheckTexts({confused});
-    EXPECT_EQ(printed.status, 3) << field;
-    EXPECT_THAT(printed.text, HasSubstr("pass --map " + option));
-    EXPECT_EQ(StatusOf({confused}, {"--map=" + option}), 1) << field;
-  }
-  EXPECT_EQ(StatusOf({TwoTables("shelf", "'key':'a',", true)}), 3);
-  EXPECT_EQ(StatusOf({TwoTables("shelf", "", true)}), 3);
-  EXPECT_EQ(StatusOf({TwoTables("replica", "'key':'a',", true)}), 0);
-  EXPECT_EQ(StatusOf({TwoTables("replica", "'key':'a',", false)}), 1);
-}
-
-TEST(DoubtsTest, ARefusalIsNoSuccess) {
-  const auto run = [](const std::string& status) {
-    const std::string other = ",'status':" + status;
-    return InTurn({"'op':'put','value':4,'status':'ok'", "'op':'put','value':5" + other, "'op':'get'" + other,
-                   "'op':'get','value':4,'status':'ok'"});
+// In each case, @ is what a read returns after writes of 4 and then 5.
+TEST(MapTest, DescribesTheShapesOfLogs) {
+  const std::pair<std::string, const char*> cases[] = {
+      {InTurn({"'op':'put','a':['k',4]", "'op':'cas','a':['k',4,5],'r':1", "'op':'get','a':['k'],'r':@"}),
+       "key=a.0\ninput=put.a.1\nold=cas.a.1\nnew=cas.a.2\nswapped=cas.r\noutput=get.r\n"},
+      {InTurn({"'op':{'Put':{'n':4}},'r':'Done'", "'op':{'Put':{'n':5}},'r':'Done'", "'op':'Get','r':@"}),
+       "op=op\ninput=op.Put.n\noutput=r\n  ok=Done\n"},
+      {InTurn({"'op':'put','t':'a/b','u':'c','value':4", "'op':'put','t':'a/b','u':'c','value':5",
+               "'op':'put','t':'a','u':'b/c','value':4", "'op':'get','t':'a/b','u':'c','value':@"}),
+       "key=t\nkey=u\n"},
+      {"{'run':7}" +
+           InTurn({"'op':'put','value':4", "'op':'kill','pid':3", "'op':'put','value':5", "'op':'get','value':@"}),
+       "skip=run\nop=op\n  skip=kill\n"},
+      {InTurn({"'op':'nx','value':4,'rc':0", "'op':'cas','old':4,'value':9,'rc':1", "'op':'nx','value':9,'rc':2",
+               "'op':'put','value':5,'rc':0", "'op':'get','value':@,'rc':0"}),
+       "cas=nx\noutcome=rc\n  ok=0\n  fail=1\n  mismatch=2\n"},
+      {"{'q':1,'op':'put','value':4}{'a':1}{'q':2,'op':'put','value':5}{'a':2}{'q':3,'op':'get'}{'a':3,'value':@}",
+       "pair=q\npair=a\n"},
+      {"{'all':[{'a':1,'b':2,'c':'put','d':4},{'a':3,'b':4,'c':'put','d':5},{'a':5,'b':6,'c':'get','d':@}]}",
+       "call=a\nreturn=b\nop=c\nvalue=d\n"},
+      {"op,value,start_s,end_ms\nput,4,1,1500\nput,5,2,2500\nget,@,3,3500\n",
+       "call=start_s\n  unit=s\nreturn=end_ms\n  unit=ms\n"},
+      {"op,value,ts,took\nput,4,2,900\nput,5,4,900\nget,@,6,900\n", "return=ts\n  unit=s\nduration=took\n  unit=ms\n"},
+      {InTurn({"'op':'put','value':4", "'op':'put','value':5,'ok':true,'error':'timeout'", "'op':'get','value':@"}),
+       "ignore=error\n"},
+      {InTurn({"'op':'put','value':4,'result':'kept'", "'op':'get','result':'busy'",
+               "'op':'put','value':5,'result':'kept'", "'op':'put','value':6,'result':'busy'",
+               "'op':'get','result':@"}),
+       "output=result\n  ok=kept\n  fail=busy\n"},
+      {InTurn({"'op':'get','good':false", "'op':'get','good':true,'value':'-'", "'op':'put','value':4,'good':true",
+               "'op':'put','value':5,'good':true", "'op':'get','good':false", "'op':'get','good':true,'value':@"}),
+       "nil=-\nsuccess=good\n  fail=false\n"},
+      // Release 0.4.0 printed this map.
+      {"{'id':1,'s':'go','op':'put','value':4}{'id':1,'s':'bye'}{'id':2,'s':'go','op':'put','value':5}{'id':2,'s':'bye'"
+       "}"
+       "{'id':3,'s':'go','op':'get'}{'id':3,'s':'bye','value':@}",
+       "invoke=go\npair=id\nphase=s\ncall=call\ninput=value\nop=op\nreturn=return\nignore=id\n"},
   };
-  for (const char* status : {"'refused'", "'BUSY'", "429"}) EXPECT_EQ(StatusOf({run(status)}), 0) << status;
-  EXPECT_THAT(CheckTexts({run("'shed'")}).text, HasSubstr("pass --map fail=shed"));
+  for (const auto& [text, map] : cases) {
+    for (const auto& [read, status] : {std::pair("5", 0), std::pair("4", 1)}) {
+      const std::string file = absl::StrReplaceAll(text, {{"@", read}});
+      EXPECT_EQ(StatusOf({file}), 3) << file;
+      const Printed printed = CheckTexts({file}, MapFile(map));
+      EXPECT_EQ(printed.status, status) << file << printed.text;
+      EXPECT_EQ(StatusOf({file}, MapFile(CheckTexts({file}, {MapFile(map)[0], "--print-map"}).text)), status) << file;
+    }
+  }
+}
+
+TEST(MapTest, ContradictionsAreNamed) {
+  const std::pair<std::string, const char*> cases[] = {
+      {At(1, "'op':'put','value':4,'status':'ok','error':'timeout'"), R"(line 1 has "status": "ok" beside "error")"},
+      {At(1, "'op':'put','value':4,'ok':1,'timeout':true"), R"("ok": 1 beside "timeout": true)"},
+      {"{:type :invoke :f :write :value 4}{:type :ok :f :write :error :timeout}", R"("type": "ok" beside "error")"},
+      {At(1, "'key':'a','input':{'op':'get','key':'b'}"), "only one can have the role key"},
+      {"{'op':'get','start_us':1,'end_ns':2000}", "have different units"},
+  };
+  for (const auto& [text, says] : cases) {
+    const Printed printed = CheckTexts({text});
+    EXPECT_EQ(printed.status, 3) << text;
+    EXPECT_THAT(printed.text, HasSubstr(says));
+  }
+}
+
+TEST(MapTest, MayOverrideOnlyDefaults) {
+  const std::string zero = InTurn({"'op':'get','value':7", "'op':'put','value':4", "'op':'get','value':4"});
+  EXPECT_EQ(StatusOf({zero}, MapFile("--initial=7\n")), 0);
+  EXPECT_EQ(StatusOf({zero}, {MapFile("--initial=7\n")[0], "--initial=8"}), 1);
+  for (const char* map : {"--html=page\n", "--ties=never\n", "--initial\n", "call=start\n  unit=days\n"})
+    EXPECT_EQ(StatusOf({zero}, MapFile(map)), 2) << map;
 }
 
 TEST(DoubtsTest, NoAdviceDropsAClient) {

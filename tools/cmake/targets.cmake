@@ -1430,16 +1430,15 @@ lockstep_protos(lockstep.spec.linearizability.format.history_proto
 lockstep_library(lockstep.spec.linearizability.format.format
   DIRECTORY spec/linearizability/format
   SOURCES assembler.cc assembler_drains.cc assembler_fields.cc assembler_parts.cc assembler_transactions.cc
-    cell_texts.cc csv.cc durations.cc edn.cc etcd_report.cc event.cc event_order.cc event_time.cc field_map.cc
-    field_roles.cc history_file.cc ignored_input.cc infer.cc infer_layout.cc infer_outcomes.cc infer_values.cc
-    initial_value.cc interval_record.cc intervals.cc jepsen_log.cc json.cc map_formats.cc numbers.cc outcome_roles.cc
-    output.cc packed_text.cc protobuf.cc read.cc reading_table.cc record_conventions.cc record_list.cc
-    record_outcome.cc record_table.cc record_times.cc role_inference.cc settings.cc source.cc unused_fields.cc
-    value_reader.cc write.cc
+    cell_texts.cc csv.cc edn.cc etcd_report.cc event.cc event_order.cc event_time.cc field_map.cc field_names.cc
+    fields.cc history_file.cc ignored_input.cc infer.cc initial_value.cc interval_record.cc intervals.cc jepsen_log.cc
+    json.cc map_formats.cc numbers.cc outcomes.cc output.cc packed_text.cc protobuf.cc read.cc record_conventions.cc
+    record_list.cc record_times.cc settings.cc source.cc survey.cc survey_map.cc unused_fields.cc value_reader.cc
+    write.cc
   PARTS 2
-  LINKS absl::cleanup absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor
-    absl::strings absl::time lockstep.spec.linearizability.format.history_proto
-    lockstep.spec.linearizability.linearizability pkg:nlohmann_json pkg:protobuf pkg:zlib)
+  LINKS absl::cleanup absl::flat_hash_map absl::flat_hash_set absl::status absl::statusor absl::strings absl::time
+    lockstep.spec.linearizability.format.history_proto lockstep.spec.linearizability.linearizability pkg:nlohmann_json
+    pkg:protobuf pkg:zlib)
 lockstep_library(lockstep.spec.linearizability.transactions.transactions
   DIRECTORY spec/linearizability/transactions
   SOURCES anomaly.cc chain_search.cc cycles.cc execution.cc inference.cc point_order.cc transaction_check.cc

@@ -279,6 +279,13 @@ absl::StatusOr<format::HistoryFile> ReadDeclared(const format::Source& source, f
   return file;
 }
 
+absl::StatusOr<format::Survey> SurveyDeclared(const Source& source, format::ReadOptions options,
+                                              const DeclaredModel& model) {
+  Matcher matcher(model);
+  options.functions = &matcher;
+  return format::SurveyFile(source, options);
+}
+
 absl::StatusOr<DeclaredVerdict> CheckDeclared(const Source& source, const format::ReadOptions& options,
                                               const DeclaredModel& model, const Budget& budget,
                                               const Expired* expired) {

@@ -13,6 +13,7 @@
 #include "spec/linearizability/declared/declared_model.h"
 #include "spec/linearizability/format/history_file.h"
 #include "spec/linearizability/format/source.h"
+#include "spec/linearizability/format/survey.h"
 #include "spec/linearizability/impasse.h"
 #include "spec/linearizability/report/basis.h"
 
@@ -53,6 +54,10 @@ inline absl::StatusOr<DeclaredVerdict> CheckDeclared(const format::Source& sourc
                                                      const Expired* expired = nullptr) {
   return CheckDeclared(source, format::ReadOptions{.format = format}, model, budget, expired);
 }
+
+// Works like SurveyFile, but counts the functions and the fields that `model` uses as known.
+absl::StatusOr<format::Survey> SurveyDeclared(const format::Source& source, format::ReadOptions options,
+                                              const DeclaredModel& model);
 
 }  // namespace lockstep::linearizability::declared
 

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "spec/linearizability/format/custom_functions.h"
 #include "spec/linearizability/format/event_order.h"
 #include "spec/linearizability/format/numbers.h"
@@ -39,6 +41,18 @@ bool IsPlaceholder(const Data& data, uint32_t value) {
   return (data[value].kind == Kind::kInteger || data[value].kind == Kind::kText) && IsZeroValue(data, value);
 }
 
+// Returns the parts of a key as one name, such as "users/7". Different parts give different names.
+std::string JoinedKey(const Data& data, const std::vector<uint32_t>& parts) {
+  std::vector<std::string> texts;
+  for (const uint32_t part : parts) {
+    for (uint32_t i = part; i < data[part].next; ++i) {
+      if (data[i].kind < Kind::kVector)
+        texts.push_back(absl::StrReplaceAll(Spelling(data[i]), {{"/", "%2F"}, {"%", "%25"}}));
+    }
+  }
+  return absl::StrJoin(texts, "/");
+}
+
 // Converts a whole time to millionths. Returns -1, for "not told", if the result does not fit.
 int64_t InMillionths(int64_t time) { return time < 0 || time > INT64_MAX / 1'000'000 ? -1 : time * 1'000'000; }
 
@@ -53,7 +67,8 @@ Assembler::Assembler(const Source& source, Format format, const ReadOptions& opt
       reader_(source, builder_, format == Format::kJson || format == Format::kNdjson || format == Format::kIntervals) {
   if (options.map.nil) {
     const std::optional<int64_t> number = IntegerIn(*options.map.nil);
-    reader_.set_absent(number ? builder_.values().Integer(*number) : builder_.values().String(""));
+    const std::string text = *options.map.nil == "\"\"" ? "" : *options.map.nil;
+    reader_.set_absent(number ? builder_.values().Integer(*number) : builder_.values().String(text));
   }
   reader_.set_unquotes_integers(options.unquotes_integers);
   builder_.Reserve(source.text().size() / kOperationBytes);
@@ -97,7 +112,7 @@ absl::Status Assembler::NumberProcess(Event* event) {
 }
 
 absl::Status Assembler::Add(const Data& data, Event event) {
-  MatchPaths(data);
+  is_plain_ = is_plain_ && event.is_plain;
   const uint32_t client = event.process;
   if (event.client) {
     if (part_ > 1) SeparateProcess(&event);
@@ -140,25 +155,26 @@ absl::Status Assembler::AddClientEvent(const Data& data, Event event, uint32_t c
   absl::Status status = InferFunction(data, &event);
   if (!status.ok()) return status;
   const bool invokes = event.type == Event::Type::kInvoke;
-  const bool finds_nothing = !invokes && !event.is_record && ApplyReasons(data, &event) && !options_.independent;
-  if (!finds_nothing && event.scope == Event::kAbsent) return AddSettledEvent(data, event, client);
+  const bool finds_nothing = !invokes && !event.is_record && ApplyAbsence(data, &event) && !options_.independent;
+  const bool has_parts =
+      event.key_parts.size() > 1 || (event.key_parts.size() == 1 && data[event.key_parts[0]].kind >= Kind::kVector);
+  if (event.key_parts.size() == 1) event.key = event.key_parts[0];
+  if (!finds_nothing && !has_parts) return AddSettledEvent(data, event, client);
   Data extended = data;
   if (finds_nothing) {
     event.value = extended.size();
     extended.Add(Kind::kNil, event.offset);
   }
-  if (event.scope != Event::kAbsent && invokes) {
-    if (options_.independent || data[event.scope].kind >= Kind::kVector)
-      return source_.Expected(data[event.scope].offset, "a text or a number as the scope, without --independent");
-    const std::string key = IsNil(data, event.key) ? "" : Spelling(data[event.key]);
+  if (has_parts) {
+    if (options_.independent) return source_.ErrorAt(event.offset, "a key of several parts excludes --independent");
     event.key = extended.size();
-    extended.Add(Kind::kText, event.offset, extended.Keep(Spelling(data[event.scope]) + "/" + key));
+    extended.Add(Kind::kText, event.offset, extended.Keep(JoinedKey(data, event.key_parts)));
   }
   return AddSettledEvent(extended, event, client);
 }
 
 absl::Status Assembler::AddSettledEvent(const Data& data, const Event& event, uint32_t client) {
-  AccountForFields(data, event);
+  NoteFailure(event);
   absl::Status status;
   if (options_.functions != nullptr) {
     status = AddCustom(data, event, client);
@@ -422,7 +438,11 @@ absl::Status Assembler::ReadAnswer(const Data& data, const Event& event, const P
     return value == Event::kAbsent ? absl::OkStatus() : AnswerTransaction(data, event, value, completion);
   }
   const bool keyless = open.kind == K::kRange || open.kind == K::kDeleteRange;
-  const bool has_scope = std::ranges::count(options_.map.paths, "scope", &FieldMap::Entries::value_type::first) != 0;
+  // A completion may repeat only some parts of its key.
+  const auto is_key_part = [](const FieldMap::Path& entry) {
+    return entry.role == Role::kKey || entry.role == Role::kScope;
+  };
+  const bool has_scope = options_.map.Has(Role::kScope) || std::ranges::count_if(options_.map.paths, is_key_part) > 1;
   if (!IsNil(data, parts.key) && !keyless && !has_scope) {
     absl::StatusOr<Key> key = reader_.ToKey(data, parts.key);
     if (!key.ok()) return key.status();

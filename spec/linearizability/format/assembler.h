@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,11 +21,9 @@
 #include "absl/status/statusor.h"
 #include "spec/linearizability/format/cell_texts.h"
 #include "spec/linearizability/format/event.h"
-#include "spec/linearizability/format/field_roles.h"
 #include "spec/linearizability/format/history_file.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/infer.h"
-#include "spec/linearizability/format/outcome_roles.h"
 #include "spec/linearizability/format/settings.h"
 #include "spec/linearizability/format/source.h"
 #include "spec/linearizability/format/value_reader.h"
@@ -51,6 +48,9 @@ class Assembler final : public EventTaker {
   void Ignore(std::string_view what) override { ignored_input_.Add(what); }
   void Unused(const UnusedField& field, uint32_t line) override;
 
+  // Returns true if no event so far can have had a field or an outcome without a meaning.
+  bool is_plain() const { return is_plain_; }
+
   // The history of all events. Errors: as SettleSemantics (settings.h).
   absl::StatusOr<HistoryFile> Finish() &&;
 
@@ -71,16 +71,15 @@ class Assembler final : public EventTaker {
   void SeparateProcess(Event* event);
   // Supplies the function of an event that names none, as in Elle's files.
   absl::Status InferFunction(const Data& data, Event* event) const;
-  // Reports the event's unused fields, statuses and errors.
-  void AccountForFields(const Data& data, const Event& event);
-  // Applies the statuses and errors of a completion to its type. Returns true if they say that nothing was found.
-  bool ApplyReasons(const Data& data, Event* event);
+  // Notes a failure whose meaning is in doubt.
+  void NoteFailure(const Event& event);
+  // Applies a status or an error such as "not found" to a completion. Returns true if that makes its result nil.
+  bool ApplyAbsence(const Data& data, Event* event);
+  void DoubtFailures(HistoryFile* file) const;
   // Works like AddClientEvent, once the event has its final type, key and value.
   absl::Status AddSettledEvent(const Data& data, const Event& event, uint32_t client);
-  void AddUsedFields(HistoryFile* file) const;
   // Returns the key for an invocation that names none.
   Key MissingKey(const Event& event);
-  void MatchPaths(const Data& data);
   // Adds the caveats and the other readings that the fields give rise to.
   void FinishFields(HistoryFile* file);
   // The argument of a read without a key may be the key, unless it is empty or anticipates the result.
@@ -126,8 +125,10 @@ class Assembler final : public EventTaker {
   size_t ignored_ = 0;
   IgnoredInput ignored_input_;
   UnusedFields unused_;
-  FieldRoles field_roles_{options_};
-  OutcomeRoles outcome_roles_{options_};
+  bool is_plain_ = true;
+  std::map<std::string, uint32_t> vague_failures_;  // This maps each Event::vague_failure to its first line.
+  bool has_unknown_outcomes_ = false;
+  uint32_t refusable_line_ = 0;  // On this line, a compare-and-set failed that may have been refused.
   CellTexts cell_texts_{options_};
   uint32_t part_ = 1;  // Parts without events are not counted.
   Position part_begin_ = 0;
@@ -136,11 +137,9 @@ class Assembler final : public EventTaker {
   // This maps a process's name in the file to the last part that has it, and to its other name there, if any.
   std::map<std::string, std::pair<uint32_t, std::string>> aliases_;
   bool splits_clients_ = false;
-  std::map<std::string, std::set<std::string>> used_fields_;  // This maps each role to the paths that have had it.
   std::vector<long double> exact_times_;
   uint8_t time_forms_ = 0;
   bool finds_nothing_ = false;                              // If true, a status or an error has made a result nil.
-  FieldMap::Entries unmatched_paths_ = options_.map.paths;  // No event so far has these fields of --map.
   absl::flat_hash_map<uint32_t, Value> read_arguments_;     // This maps a process to the argument of its open read.
   uint32_t keyless_line_ = 0;                               // The first invocation without a key is on this line.
   std::optional<bool> writes_pairs_;                        // This is true if each write so far has written a pair.

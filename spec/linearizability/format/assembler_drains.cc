@@ -29,7 +29,6 @@ absl::Status Assembler::AddDrain(const Data& data, Event event) {
   const Operation first = *open;
   if (first.kind != OperationKind::kDequeue)
     return AddClientEvent(data, event, event.process);  // That reports the mismatch.
-  AccountForFields(data, event);
   const bool is_ordered = options_.drain_is_ordered.value_or(kind == Datum::Kind::kVector);
   drain_overlaps_ = drain_overlaps_ || (is_ordered && events_ != first.invoke + 1);
   std::vector<Value> results;

@@ -65,8 +65,10 @@ std::optional<Data> CellTexts::Apply(const Data& data, const Event& event) {
     datum.kind = Datum::Kind::kText;
     datum.text = copy->Keep(keeps_blanks ? std::string(cell) : WithoutBlanks(cell));
   };
-  for (const uint32_t key : {event.key, event.scope}) {
-    if (key != Event::kAbsent && data[key].cell && !data[key].cell->empty() && NoteKey(data[key]))
+  std::vector<uint32_t> keys = event.key_parts;
+  if (keys.empty() && event.key != Event::kAbsent && data[event.key].cell) keys = {event.key};
+  for (const uint32_t key : keys) {
+    if (data[key].cell && !data[key].cell->empty() && NoteKey(data[key]))
       make_text(key, options_.key_types_differ == true);
   }
   if (event.value == Event::kAbsent) return copy;

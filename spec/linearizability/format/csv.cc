@@ -59,10 +59,10 @@ std::optional<CsvTable> CsvTable::WithHeaderAt(const Source& source, size_t begi
     return std::nullopt;
   std::vector<Cell>& names = table.names_;
   // The data frames of Python and R begin with an unnamed column that numbers the rows.
-  if (names[0].text.empty() || names[0].text == "#") names[0].text = "index";
+  if (names[0].text.empty()) names[0].text = "#";
   if (names.back().text.empty()) names.back().text = "unnamed";  // The lines end with a separator.
   const auto is_name = [](const Cell& cell) {
-    return absl::ascii_isalpha(cell.text[0]) || cell.text[0] == '_' || (cell.text[0] & 0x80) != 0;
+    return absl::ascii_isalpha(cell.text[0]) || cell.text[0] == '_' || cell.text == "#" || (cell.text[0] & 0x80) != 0;
   };
   if (names.size() < 3 || !std::ranges::all_of(names, is_name)) return std::nullopt;
   table.is_padded_ = std::ranges::any_of(names, [](const Cell& name) { return !name.padded.empty(); });

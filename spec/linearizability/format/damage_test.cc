@@ -1,4 +1,4 @@
-// Damaged files of every format: each is read or refused with a place, whatever was done to it.
+// Damaged files of every format: each is read, gets a map, or is refused with a place, whatever was done to it.
 
 #include <algorithm>
 #include <string>
@@ -8,6 +8,7 @@
 #include "rapidcheck/gtest.h"
 #include "spec/linearizability/format/protobuf.h"
 #include "spec/linearizability/format/read.h"
+#include "spec/linearizability/format/survey.h"
 #include "spec/linearizability/format/write.h"
 
 namespace lockstep::linearizability::format {
@@ -77,7 +78,7 @@ RC_GTEST_PROP(DamageTest, IsReadOrRefusedWithAPlace, ()) {
     RC_ASSERT(!WriteEdn(*file).empty());
     RC_ASSERT(!WriteNdjson(*file).empty());
     RC_ASSERT(!WriteProtobuf(*file).empty());
-  } else {
+  } else if (!IsRefusalOfUnknowns(file.status())) {
     const std::string message(file.status().message());
     RC_ASSERT(message.substr(0, 8) == "damaged:" || message.substr(0, 10) == "--initial:");
     RC_ASSERT(file.status().code() == absl::StatusCode::kInvalidArgument);

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/event.h"
-#include "spec/linearizability/format/interval_record.h"
 #include "spec/linearizability/format/json.h"
 #include "spec/linearizability/format/map_formats.h"
 
@@ -81,7 +80,7 @@ class Parser {
     for (uint32_t key = map + 1; key < data_[map].next; key = data_[data_[key].next].next) {
       const std::string_view name = data_[key].text;
       if (std::ranges::contains(names, name)) continue;
-      if (IsZeroValue(data_, data_[key].next) || std::ranges::contains(options_.ignored_fields, name)) {
+      if (IsZeroValue(data_, data_[key].next) || IsIgnoredField(options_, "", name)) {
         report_->ignored.Add("field " + Quoted(name));
       } else if (status_.ok()) {
         status_ = source_.ErrorAt(data_[key].offset, absl::StrCat("unknown field ", Quoted(name),

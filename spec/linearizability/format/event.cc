@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
-#include <span>
 #include <string>
 #include <system_error>
 
-#include "absl/container/inlined_vector.h"
+#include "spec/linearizability/format/fields.h"
+#include "spec/linearizability/format/ignored_input.h"
+#include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -18,15 +20,6 @@ constexpr int64_t kProcessMax = UINT32_MAX - 1;
 
 bool IsName(const Datum& datum) {
   return datum.kind == Kind::kKeyword || datum.kind == Kind::kText || datum.kind == Kind::kSymbol;
-}
-
-bool ParseType(std::string_view spelled, Event::Type* type) {
-  const std::string name = InSmallLetters(spelled);
-  if (name == "invoke" || name == "call") return *type = Event::Type::kInvoke, true;
-  if (name == "ok" || name == "return" || name == "true") return *type = Event::Type::kOk, true;
-  if (name == "fail" || name == "false") return *type = Event::Type::kFail, true;
-  if (name == "info" || name == "unknown") return *type = Event::Type::kInfo, true;
-  return false;
 }
 
 absl::Status ParseProcess(const Source& source, const Datum& datum, Event* event) {
@@ -52,140 +45,76 @@ absl::Status ParseInteger(const Source& source, const Datum& datum, std::string_
   return absl::OkStatus();
 }
 
-// Returns true for fields that Jepsen and its relatives record for people.
-bool IsUsual(std::string_view name) {
-  for (std::string_view known : {"index", "node", "thread", "debug", "latency"}) {
-    if (name == known) return true;
+// Applies the statuses and the errors of a completion to its type.
+void RefineType(const Fields& fields, const FieldMap& map, Event* event) {
+  using Type = Event::Type;
+  const Ending ending = EndingOf(fields, Layout::kEvents, map);
+  const Type stated = event->type;
+  const std::optional<OperationKind> kind = KindOf(event->f);
+  const bool is_cas = kind == OperationKind::kCompareAndSet;
+  const bool is_false =
+      fields[Role::kSuccess] != Event::kAbsent && FlagOf((*fields.data)[fields[Role::kSuccess]]) == false;
+  event->hints_absent = ending.hints_absent;
+  event->has_error = ending.has_error && !(is_cas && ending.is_mapped && ending.field->role == Role::kError);
+  if (ending.word == OutcomeWord::kAbsent) {
+    event->absent_by = ending.field->column->name;
+  } else if (ending.word == OutcomeWord::kUnknown || (stated == Type::kOk && !ending.unknown.empty())) {
+    event->type = Type::kInfo;
+  } else if (ending.word == OutcomeWord::kFail || is_false) {
+    event->type = Type::kFail;
+    event->has_error = event->has_error || (stated == Type::kOk && !is_cas);
+    event->may_be_refused = is_cas && (ending.has_error || ending.is_mapped);
+    if (ending.word != OutcomeWord::kFail && !is_cas && kind != OperationKind::kAcquire) event->vague_failure = "false";
   }
-  return false;
+  event->is_refined = event->type != stated;
 }
 
-// A Member is a field of an event, under its standard name.
-struct Member {
-  std::string_view name;
-  uint32_t key;
-  std::string_view role = {};  // This is its name in --map.
-};
-
-// Finds the fields under the names of --map, and under other common names.
-std::vector<Member> RenamedMembers(const Data& data, uint32_t map, const ReadOptions& options) {
-  Fields fields(data, map, options.map, options.ignored_fields);
-  std::vector<Member> members;
-  const auto add = [&](std::string_view name, std::string_view role, uint32_t value) {
-    if (value != Event::kAbsent) members.push_back({name, value - 1, role});
-    return value;
-  };
-  const auto take = [&](std::string_view role, Names names) {
-    return add(*names.begin(), role, fields.Take(role, {map}, names));
-  };
-  // A mapped outcome refines the type, or replaces it if the event has none.
-  uint32_t type = fields.Take("", {map}, {"type"});
-  const uint32_t outcome = fields.Take("outcome", {}, {});
-  Event::Type parsed = Event::Type::kOk;
-  if (Fields trial = fields; type == Event::kAbsent) {
-    const uint32_t other = trial.Take("", {map}, {"event", "kind"});
-    if (!fields.IsMapped("outcome") ||
-        (other != Event::kAbsent && ParseType(options.map.OutcomeOf(data[other]), &parsed)))
-      type = fields.Take("", {map}, {"event", "kind"});
-  }
-  if (type != Event::kAbsent) add("", "outcome", outcome);
-  if (type == Event::kAbsent) type = outcome;
-  if (add("type", "", type) != Event::kAbsent) ParseType(options.map.OutcomeOf(data[type]), &parsed);
-  add("", "outcome", fields.Take("", {map}, {"", "status", "outcome"}));
-  const bool invokes = parsed == Event::Type::kInvoke;
-  take("op", {"f", "op", "operation"});
-  take("client", {"process", "client", "clientid", "processid"});
-  take("key", {"key", "k"});
-  add("", "scope", fields.Take("scope", {}, {}));
-  add("exception", "error", fields.Take("error", {}, {}));
-  add("error", "error", fields.Take("", {map}, {"error", "err"}));
-  const std::string_view moment = invokes ? "call" : "return";
-  if (fields.IsMapped(moment) || fields.IsMapped("time")) {
-    const std::string_view role = fields.IsMapped(moment) ? moment : "time";
-    add("time", role, fields.Take(role, {}, {}));
-  } else {
-    Fields trial = fields;
-    const uint32_t time = TakeEventTime(trial, map);
-    // A field that only resembles "time" in its name may hold anything.
-    if (time != Event::kAbsent && (data[time - 1].text == "time" || ParseInstant(TimeDatum(data, time))))
-      add("time", "time", TakeEventTime(fields, map));
-  }
-  // Like "value", a mapped input also holds the result, unless the event has another field for that.
-  if (!invokes && fields.IsMapped("input") && !fields.IsMapped("output") &&
-      FieldOf(data, map, "value") == Event::kAbsent) {
-    add("value", "output", fields.Take("input", {}, {}));
-  } else if (take(invokes ? "input" : "output", {"value"}) != Event::kAbsent &&
-             fields.IsMapped(invokes ? "input" : "output")) {
-    fields.Take("", {map}, {"value"});  // Beside the mapped value, this field repeats the argument or is a placeholder.
-  }
-  for (const Fields::Field& field : fields.Left()) {
-    const std::string_view name = data[field.key].text;
-    const bool is_standard = field.object == map && std::ranges::count(members, name, &Member::name) == 0 &&
-                             !IsOneOf(name, {"time", "client"});
-    members.push_back({is_standard ? name : std::string_view(), field.key});
-  }
-  return members;
+absl::Status ParseType(const Source& source, const Fields& fields, const FieldMap& map, Event* event) {
+  const Field* phase = fields.Find(Role::kPhase);
+  if (phase == nullptr)
+    return source.ErrorAt(event->offset, "this event has no type; expected invoke, ok, fail or info");
+  const Datum& datum = (*fields.data)[phase->value];
+  const OutcomeWord word = datum.text == "invoke" ? OutcomeWord::kInvoke
+                           : datum.text == "ok"   ? OutcomeWord::kOk
+                                                  : WordOf(fields, *phase, map);
+  if (word == OutcomeWord::kOther || Spelling(datum).empty())
+    return source.Expected(datum.offset, "a type: invoke, ok, fail or info");
+  event->type = word == OutcomeWord::kInvoke    ? Event::Type::kInvoke
+                : word == OutcomeWord::kFail    ? Event::Type::kFail
+                : word == OutcomeWord::kUnknown ? Event::Type::kInfo
+                                                : Event::Type::kOk;
+  if (word != OutcomeWord::kInvoke && (!fields.is_plain || word == OutcomeWord::kAbsent))
+    RefineType(fields, map, event);
+  return absl::OkStatus();
 }
 
-absl::Status ParseMembers(const Source& source, const Data& data, uint32_t map, std::span<const Member> members,
-                          const ReadOptions& options, Event* event) {
-  const FieldMap& words = options.map;
-  *event = Event{};
-  event->offset = data[map].offset;
-  bool type_told = false;
-  absl::Status status;
-  for (const auto [name, key, role] : members) {
-    if (!status.ok()) break;
-    const uint32_t field = data[key].next;
-    const Datum& datum = data[field];
-    const bool repeated = (name == "type" && type_told) || (name == "f" && !event->f.empty()) ||
-                          (name == "value" && event->value != Event::kAbsent) ||
-                          (name == "key" && event->key != Event::kAbsent);
-    if (repeated) return source.ErrorAt(data[key].offset, "this event has two fields named " + std::string(name));
-    if (options.wants_table && (!role.empty() || name == "type")) event->roles.emplace_back(role, field);
-    if (role == "outcome") {
-      event->reasons.push_back({field, /*is_status=*/true});
-    } else if (role == "scope") {
-      event->scope = field;
-    } else if (name == "type") {
-      type_told = ParseType(words.OutcomeOf(datum), &event->type);
-      if (!type_told) return source.Expected(datum.offset, "a type: invoke, ok, fail or info");
-    } else if (name == "f") {
-      event->f = words.FunctionOf(datum);
-      if (!IsName(datum) && datum.kind != Kind::kNil && event->f == datum.text) {
-        return source.Expected(datum.offset, "a function's name as f");
-      }
-    } else if (name == "process" || (name == "client" && !event->process_told)) {
-      status = ParseProcess(source, datum, event);
-    } else if (name == "value") {
-      event->value = field;
-    } else if (name == "key") {
-      event->key = field;
-    } else if (name == "time") {
-      if (datum.kind != Kind::kNil && !SetTime(TimeDatum(data, field), event)) {
-        return source.Expected(datum.offset, "a number as time");
-      }
-    } else if (name == "rev") {
-      status = ParseInteger(source, datum, "rev", &event->log_index);
-    } else if (name == "guards") {
-      event->guards = field;
-    } else if (name == "else") {
-      event->otherwise = field;
-    } else if (name == "branch") {
-      event->branch = field;
-    } else if (name == "error" || name == "exception") {
-      event->has_error =
-          event->has_error || (datum.kind != Kind::kNil && (datum.kind == Kind::kMap || !IsZeroValue(data, field)));
-      event->reasons.push_back({field});
-    } else if (name != "client") {
-      (IsUsual(name) ? event->bookkeeping_fields : event->unknown_fields).push_back(key);
-    }
+absl::Status ParseEvent(const Source& source, const Fields& fields, const FieldMap& map, Event* event) {
+  const Data& data = *fields.data;
+  event->offset = data[0].offset;
+  event->is_plain = fields.is_plain;
+  event->f = fields.function;
+  if (event->f.empty() && !fields.spelled_function.empty())
+    return source.Expected(data[fields[Role::kOp]].offset, "a function's name as f");
+  absl::Status status = ParseType(source, fields, map, event);
+  const bool invokes = event->type == Event::Type::kInvoke;
+  // The role for this kind of event is preferred to the one for both kinds.
+  const auto either = [&](Role own, Role common) {
+    return fields[own] != Event::kAbsent ? fields[own] : fields[common];
+  };
+  event->value = either(invokes ? Role::kInput : Role::kOutput, Role::kValue);
+  const uint32_t time = either(invokes ? Role::kCall : Role::kReturn, Role::kTime);
+  if (time != Event::kAbsent && data[time].kind != Kind::kNil && !SetTime(TimeDatum(data, time), event))
+    status.Update(source.Expected(data[time].offset, "a number as time"));
+  for (const Field& field : fields.all) {
+    if (field.role == Role::kClient) status.Update(ParseProcess(source, data[field.value], event));
+    if (field.role == Role::kRev) status.Update(ParseInteger(source, data[field.value], "rev", &event->log_index));
+    if (field.role == Role::kKey) event->key = field.value;
+    if (field.role == Role::kGuards) event->guards = field.value;
+    if (field.role == Role::kElse) event->otherwise = field.value;
+    if (field.role == Role::kBranch) event->branch = field.value;
   }
-  if (!status.ok()) return status;
-  if (type_told) return absl::OkStatus();
-  return source.ErrorAt(event->offset,
-                        "this event has no type; expected invoke, ok, fail or info, or a start time if it is the "
-                        "record of a whole operation");
+  if (!map.paths.empty()) event->key_parts = fields.KeyParts();
+  return status;
 }
 
 }  // namespace
@@ -230,22 +159,16 @@ uint32_t FieldOf(const Data& data, uint32_t map, std::string_view name) {
   return Event::kAbsent;
 }
 
-absl::Status ParseEvent(const Source& source, const Data& data, uint32_t map, Event* event) {
-  return ParseEvent(source, data, map, ReadOptions(), event);
-}
-
-absl::Status ParseEvent(const Source& source, const Data& data, uint32_t map, const ReadOptions& options, Event* event) {
-  if (data[map].kind != Kind::kMap)
-    return source.Expected(data[map].offset, "an event, a map such as {:type :invoke ...}");
-  if (options.map.paths.empty() && !options.wants_table) {
-    absl::InlinedVector<Member, 12> members;
-    for (uint32_t key = map + 1; key < data[map].next; key = data[data[key].next].next) {
-      members.push_back({IsName(data[key]) ? data[key].text : std::string_view(), key});
-    }
-    const absl::Status status = ParseMembers(source, data, map, members, options, event);
-    if (event->unknown_fields.empty()) return status;
+absl::Status AddEvent(const Source& source, const Data& data, FieldFinder& finder, EventTaker& taker, bool has_error) {
+  if (data[0].kind != Kind::kMap) return source.Expected(data[0].offset, "an event, a map such as {:type :invoke ...}");
+  const Fields& fields = finder.Find(data, 0);
+  Event event;
+  if (absl::Status status = ParseEvent(source, fields, finder.options().map, &event); !status.ok()) return status;
+  event.has_error = event.has_error || has_error;
+  for (const Field& field : fields.all) {
+    if (field.role == Role::kIgnore && field.is_mapped) taker.Ignore("field " + Quoted(field.column->path));
   }
-  return ParseMembers(source, data, map, RenamedMembers(data, map, options), options, event);
+  return taker.Add(data, std::move(event));
 }
 
 }  // namespace lockstep::linearizability::format

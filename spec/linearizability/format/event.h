@@ -24,6 +24,18 @@
 
 namespace lockstep::linearizability::format {
 
+// An OutcomeWord is the meaning of a phase, a status or an error.
+enum class OutcomeWord : uint8_t {
+  kOk,
+  kFail,      // The operation had no effect.
+  kMismatch,  // A compare-and-set found another value.
+  kUnknown,   // The client does not know whether the operation took effect.
+  kAbsent,    // The key does not exist, or the queue is empty.
+  kInvoke,
+  kReturn,  // The call returned, and the field says no more.
+  kOther,
+};
+
 struct Event {
   static constexpr uint32_t kAbsent = UINT32_MAX;
   enum class Type : uint8_t { kInvoke, kOk, kFail, kInfo };
@@ -49,43 +61,36 @@ struct Event {
   uint32_t guards = kAbsent;
   uint32_t otherwise = kAbsent;
   uint32_t branch = kAbsent;
-  std::vector<uint32_t> unknown_fields;  // The names of fields that the format does not define.
-  std::vector<uint32_t> bookkeeping_fields;  // These are the names of Jepsen's usual fields, such as "node".
-  uint32_t scope = kAbsent;                  // This is a further part of the key.
-  std::optional<Instant> instant;            // This is the time as the file gives it.
+  std::vector<uint32_t> key_parts;  // If several fields make up the key, these are their values.
+  std::optional<Instant> instant;   // This is the time as the file gives it.
 
-  // A Reason is a status or an error, which may say how the operation ended.
-  struct Reason {
-    uint32_t field;
-    bool is_status = false;
-    bool decides = false;              // If true, the outcome depends on its role.
-    bool contradicts_success = false;  // If true, another field says that the operation succeeded.
-    bool contradicts_failure = false;  // If true, this error leaves open an outcome that the status calls a failure.
-  };
-  std::vector<Reason> reasons;
-  bool fails_by_flag =
-      false;  // If true, only a false flag such as "ok", which all functions have, says that it failed.
-  // If true, the event is half of a record of a whole operation, whose reader has applied the reasons.
-  bool is_record = false;
-  bool lacks_client = false, lacks_end = false;
-  // If ReadOptions::wants_table is set, this has the role and the value of each field that is used. The role is empty
-  // if --map has no name for it.
-  std::vector<std::pair<std::string_view, uint32_t>> roles;
+  bool is_record = false;  // If true, the event is half of a record of a whole operation.
+  bool is_plain = true;    // If false, the event may have a field or an outcome without a meaning (survey.h).
+  // If this is not empty, it names the status or the error that says that the key or the element does not exist.
+  std::string_view absent_by;
+  bool hints_absent = false;  // If true, an error says so, but the type says that the operation has no result.
+  bool is_refined = false;    // If true, a status or an error has changed the type.
+  // If this is not empty, the operation failed only by this word, such as "false", which may also stand for a timeout.
+  std::string vague_failure;
+  bool may_be_refused = false;  // If true, a compare-and-set that failed may not have compared anything.
 };
 
-// Reads the map data[map] as an event into *event.
-// Errors: InvalidArgument, with its place, where a field is missing or not what it must be.
-absl::Status ParseEvent(const Source& source, const Data& data, uint32_t map, Event* event);
-absl::Status ParseEvent(const Source& source, const Data& data, uint32_t map, const ReadOptions& options, Event* event);
+class EventTaker;
+class FieldFinder;
 
-// Whoever wants a file's events, in its order.
+// Reads the object data[0] as an event, and hands it to `taker`. If `has_error` is true, the event has an error beside
+// its fields. Errors: InvalidArgument, with its place, where a field is missing or not what it must be; the taker's.
+absl::Status AddEvent(const Source& source, const Data& data, FieldFinder& finder, EventTaker& taker,
+                      bool has_error = false);
+
+// Whoever wants a file's events, in its order. The base class drops them.
 class EventTaker {
  public:
   virtual ~EventTaker() = default;
   // Errors: InvalidArgument with its place; they end the reading.
-  virtual absl::Status Add(const Data& data, Event event) = 0;
+  virtual absl::Status Add(const Data& /*data*/, Event /*event*/) { return absl::OkStatus(); }
   // A header, the map data[map].
-  virtual absl::Status AddHeader(const Data& data, uint32_t map) = 0;
+  virtual absl::Status AddHeader(const Data& /*data*/, uint32_t /*map*/) { return absl::OkStatus(); }
   // The reader calls this before each file, array or table. Several of them are the logs of one run.
   virtual void BeginPart() {}
   // Called once for each piece of input that the reader leaves out. `what` describes it to the user.

@@ -88,10 +88,6 @@ std::optional<Instant> ParseInstant(const Datum& datum) {
   return std::nullopt;
 }
 
-uint32_t TakeEventTime(Fields& fields, uint32_t object) {
-  return fields.TakeTime("time", object, {"time", "timestamp", "ts"});
-}
-
 Times TimesOf(const HistoryFile& file) {
   if (file.times.empty()) return Times::kNone;
   std::vector<long double> times = ExactTimesOf(file);

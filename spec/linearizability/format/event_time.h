@@ -29,9 +29,6 @@ Datum TimeDatum(const Data& data, uint32_t index);
 // Parses a number, a number in quotes, or a date and a time in the order of ISO 8601.
 std::optional<Instant> ParseInstant(const Datum& datum);
 
-// Takes the field of `object` that gives the time of an event, and returns its value or Fields::kAbsent.
-uint32_t TakeEventTime(Fields& fields, uint32_t object);
-
 enum class Times : uint8_t {
   kNone,     // Some event has no timestamp, and the others ascend.
   kPartial,  // Some event has no timestamp, and the others decrease somewhere.

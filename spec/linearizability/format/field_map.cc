@@ -1,29 +1,27 @@
 #include "spec/linearizability/format/field_map.h"
 
 #include <algorithm>
-#include <climits>
+#include <tuple>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/ignored_input.h"
-#include "spec/linearizability/format/numbers.h"
-#include "spec/linearizability/format/reading_table.h"
+#include "spec/linearizability/format/source.h"
 #include "spec/linearizability/format/value_reader.h"
-#include "spec/linearizability/one_line.h"
 
 namespace lockstep::linearizability::format {
 namespace {
 
-std::string_view Translate(const FieldMap::Entries& entries, const Datum& datum) {
-  for (const auto& [meaning, text] : entries) {
-    if (text == Spelling(datum)) return meaning;
-  }
-  return datum.text;
-}
+constexpr std::string_view kRoleNames[] = {
+    "call",    "return", "time",   "duration", "op",   "phase",   "value", "input",   "output",  "old",
+    "new",     "key",    "client", "scope",    "pair", "outcome", "error", "success", "swapped", "found",
+    "timeout", "guards", "else",   "branch",   "rev",  "records", "skip",  "ignore",  ""};
+static_assert(std::size(kRoleNames) == static_cast<size_t>(Role::kUnknown) + 1);
 
 bool MatchesPattern(std::string_view pattern, std::string_view text) {
   const size_t first = pattern.find('*'), last = pattern.rfind('*');
@@ -38,24 +36,76 @@ bool MatchesPattern(std::string_view pattern, std::string_view text) {
   return text.ends_with(pattern.substr(last + 1));
 }
 
-bool IsTimeSuffix(std::string_view suffix) {
-  // A spreadsheet's header puts the unit in brackets.
-  if (suffix.ends_with(')') || suffix.ends_with(']')) {
-    const size_t open = suffix.find_first_of("([");
-    return open != std::string_view::npos && IsTimeSuffix(suffix.substr(0, open)) &&
-           IsTimeSuffix(suffix.substr(open + 1, suffix.size() - open - 2));
+std::pair<std::string, std::string> SplitEntry(std::string_view entry) {
+  std::pair<std::string, std::string> pair = absl::StrSplit(std::string(entry), absl::MaxSplits('=', 1));
+  absl::StripAsciiWhitespace(&pair.first);
+  absl::StripAsciiWhitespace(&pair.second);
+  return pair;
+}
+
+// Returns the list for meanings with this name, or null. Some names are roles unless they stand below a field.
+std::vector<FieldMap::Meaning>* MeaningsNamed(const std::string& name, bool is_below_field, FieldMap& map) {
+  if (KindOf(name) || name == "drain") return &map.functions;
+  if (IsOneOf(name, {"invoke", "ok", "fail", "mismatch", "unknown", "absent"})) return &map.outcomes;
+  if (!is_below_field) return nullptr;
+  return name == "unit" ? &map.units : IsOneOf(name, {"return", "skip"}) ? &map.outcomes : nullptr;
+}
+
+absl::Status AddMeaning(FieldMap::Meaning meaning, std::vector<FieldMap::Meaning>& meanings) {
+  if (meaning.name == "unit" && NanosecondsOf(meaning.text) == 0)
+    return absl::InvalidArgumentError("--map: give ns, us, ms or s after unit=");
+  if (meaning.text.empty()) return absl::InvalidArgumentError("--map: give a value after " + meaning.name + "=");
+  for (const FieldMap::Meaning& other : meanings) {
+    if (other.text != meaning.text || other.field != meaning.field || other.name == meaning.name) continue;
+    return absl::InvalidArgumentError(absl::StrCat("--map: ", Quoted(other.text), " cannot mean both ", other.name,
+                                                   " and ", meaning.name, "; keep one"));
   }
-  for (const std::string_view word : {"timestamp", "time", "ts", "at", "unix", "mono"}) {
-    if (suffix.starts_with(word)) suffix.remove_prefix(word.size());
+  meanings.push_back(std::move(meaning));
+  return absl::OkStatus();
+}
+
+absl::Status AddEntry(const std::string& name, const std::string& text, FieldMap& map) {
+  const auto* role = std::ranges::find(kRoleNames, name);
+  if (auto* meanings = MeaningsNamed(name, /*is_below_field=*/false, map)) return AddMeaning({name, text}, *meanings);
+  if (double factor = 0; name == "scale" && absl::SimpleAtod(text, &factor) && factor > 0 && factor < 1e20) {
+    map.scale = factor;
+  } else if (name == "nil" && !text.empty()) {
+    map.nil = text;
+  } else if (role != std::end(kRoleNames) && !name.empty() && !text.empty()) {
+    map.paths.push_back({static_cast<Role>(role - kRoleNames), text});
+  } else {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--map: cannot use ", Quoted(name + "=" + text),
+                     "; give a field after a role such as key=, a value after a meaning such as ok= or read=, a value "
+                     "after nil=, or a positive number after scale=; --print-map lists the roles and meanings"));
   }
-  return IsOneOf(suffix,
-                 {"", "ns", "us", "ms", "s", "nano", "nanos", "micros", "millis", "tick", "sec", "secs", "seconds"});
+  return absl::OkStatus();
+}
+
+// Adds a line of a file. *field is the path in the last line that was not indented.
+absl::Status AddLine(std::string_view indented, std::string* field, FieldMap& map) {
+  const std::string line(absl::StripAsciiWhitespace(std::string(indented)));
+  if (line.empty() || line[0] == '#') return absl::OkStatus();
+  const bool is_indented = absl::ascii_isspace(indented[0]);
+  const auto [name, text] = SplitEntry(line);
+  if (!is_indented) *field = line[0] == '?' || std::ranges::contains(kRoleNames, name) ? text : "";
+  if (line[0] == '?') return absl::OkStatus();
+  if (line.starts_with("--")) {
+    map.options.push_back(line);
+    map.lines += line + "\n";
+    return absl::OkStatus();
+  }
+  auto* meanings = is_indented && !field->empty() ? MeaningsNamed(name, /*is_below_field=*/true, map) : nullptr;
+  if (meanings == nullptr) return map.Add(line);
+  if (!map.lines.contains("=" + *field + "\n")) map.lines += "?=" + *field + "\n";
+  map.lines += "  " + line + "\n";
+  return AddMeaning({name, text, *field}, *meanings);
 }
 
 }  // namespace
 
 std::string Normalized(std::string_view name) {
-  std::string plain = InSmallLetters(name);
+  std::string plain = InSmallLetters(name.substr(name.starts_with(':') ? 1 : 0));
   std::erase_if(plain, [](char c) { return c == '_' || c == '-' || c == ' '; });
   return plain;
 }
@@ -82,191 +132,62 @@ bool IsZeroValue(const Data& data, uint32_t index) {
   return true;
 }
 
+double NanosecondsOf(std::string_view word) {
+  if (IsOneOf(word, {"ns", "nano", "nanos"})) return 1;
+  if (IsOneOf(word, {"us", "micros"})) return 1e3;
+  if (IsOneOf(word, {"ms", "millis"})) return 1e6;
+  return IsOneOf(word, {"s", "sec", "secs", "seconds"}) ? 1e9 : 0;
+}
+
+std::string ShellWord(std::string_view text) {
+  const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || std::string_view("_-.,=:/+@%").contains(c); };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
+  return "'" + absl::StrReplaceAll(std::string(text), {{"'", "'\\''"}}) + "'";
+}
+
+std::string_view Name(Role role) { return kRoleNames[static_cast<size_t>(role)]; }
+
 absl::Status FieldMap::Add(std::string_view entries) {
   for (const absl::string_view entry : absl::StrSplit(absl::string_view(entries.data(), entries.size()), ',')) {
-    const std::pair<std::string, std::string> pair =
-        absl::StrSplit(absl::StripAsciiWhitespace(entry), absl::MaxSplits('=', 1));
-    const std::string& name = pair.first;
-    if (double factor = 0; name == "scale" && absl::SimpleAtod(pair.second, &factor) && factor > 0 && factor < 1e20) {
-      scale = factor;
-      continue;
-    }
-    if (name == "nil" && (pair.second == "\"\"" || IntegerIn(pair.second))) {
-      nil = pair.second;
-      continue;
-    }
-    if (IsOneOf(name, {"pair", "phase"}) && !pair.second.empty()) {
-      (name == "pair" ? this->pair : phase) = pair.second;
-      continue;
-    }
-    Entries* list = nullptr;
-    if (KindOf(name)) list = &functions;
-    if (IsOneOf(name, {"invoke", "ok", "fail", "unknown", "absent"})) list = &outcomes;
-    if (IsOneOf(name, {"client", "call", "return", "op", "key", "input", "output", "outcome", "old", "found", "error",
-                       "records", "time", "duration", "scope", "new", "swapped"}))
-      list = &paths;
-    if (list == nullptr || pair.second.empty() || pair.second == "FIELD") {
-      return absl::InvalidArgumentError(
-          absl::StrCat("--map: cannot use ", Quoted(std::string(entry)),
-                       "; give the name of a field after client=, call=, return=, duration=, time=, op=, key=, "
-                       "scope=, input=, output=, outcome=, old=, new=, swapped=, found=, error=, pair=, phase=, "
-                       "records= or ignore=; a value after "
-                       "invoke=, ok=, fail=, unknown=, absent= or a function such as read=; an integer or \"\" after "
-                       "nil=; or a positive number after scale="));
-    }
-    if (std::ranges::contains(*list, pair)) continue;
-    if (std::ranges::count(paths, name, &Entries::value_type::first) != 0) {
-      return absl::InvalidArgumentError(absl::StrCat("--map: ", name, " is given twice; keep one"));
-    }
-    for (const auto& [meaning, text] : *list) {
-      if (list == &paths || text != pair.second || meaning == name) continue;
-      return absl::InvalidArgumentError(
-          absl::StrCat("--map: ", Quoted(text), " cannot mean both ", meaning, " and ", name, "; keep one"));
-    }
-    list->push_back(pair);
+    const auto [name, text] = SplitEntry({entry.data(), entry.size()});
+    if (absl::Status status = AddEntry(name, text, *this); !status.ok()) return status;
+    absl::StrAppend(&lines, name, "=", text, "\n");
   }
   return absl::OkStatus();
 }
 
-std::string_view FieldMap::OutcomeOf(const Datum& datum) const { return Translate(outcomes, datum); }
-std::string_view FieldMap::FunctionOf(const Datum& datum) const { return Translate(functions, datum); }
-
-std::string_view FieldMap::MeaningOf(std::string_view kind, std::string_view text) const {
-  const Entries::value_type* best = nullptr;
-  for (const auto& entry : outcomes) {
-    if (entry.second == text) return entry.first;
-    const bool matches = entry.second == kind || MatchesPattern(entry.second, text);
-    if (matches && (best == nullptr || entry.second.size() > best->second.size())) best = &entry;
+absl::Status FieldMap::AddArgument(const std::string& argument) {
+  if (argument.contains('=')) return Add(argument);
+  const absl::StatusOr<Source> source = Source::Open(argument);
+  if (!source.ok()) {
+    return {source.status().code(),
+            absl::StrCat("--map: ", source.status().message(), "; give a file, or entries such as key=FIELD")};
   }
-  return best == nullptr ? std::string_view() : best->first;
+  const std::string_view text = source->text();
+  std::string field;
+  for (size_t at = source->begin(), end = 0; at < text.size(); at = end + 1) {
+    end = std::min(text.find_first_of("\r\n", at), text.size());
+    if (const absl::Status status = AddLine(text.substr(at, end - at), &field, *this); !status.ok())
+      return source->ErrorAt(at, std::string(status.message()));
+  }
+  return absl::OkStatus();
 }
 
-Fields::Fields(const Data& data, uint32_t root, const FieldMap& map, const std::vector<std::string>& ignored)
-    : data_(data), ignored_(ignored) {
-  Enter(root);
-  for (const auto& [role, path] : map.paths) {
-    uint32_t at = root, object = root;
-    // A name may contain dots itself, as the columns of a table do.
-    const bool is_one_name = FieldOf(data, root, path) != kAbsent;
-    for (const absl::string_view part : absl::StrSplit(path, absl::MaxSplits('.', is_one_name ? 0 : INT_MAX))) {
-      object = at;
-      Enter(at);
-      const std::string name = Normalized({part.data(), part.size()});
-      const auto field =
-          std::ranges::find_if(fields_, [&](const Field& f) { return f.object == at && f.name == name; });
-      at = field == fields_.end() ? kAbsent : data[field->key].next;
-      if (at == kAbsent) continue;
-      field->is_taken = true;
-      field->is_on_path = part.data() + part.size() != path.data() + path.size();
-    }
-    mapped_.push_back({role, object, at});
+bool FieldMap::Has(Role role) const { return std::ranges::contains(paths, role, &Path::role); }
+bool FieldMap::HasOutcome(std::string_view name) const { return std::ranges::contains(outcomes, name, &Meaning::name); }
+
+const FieldMap::Meaning* FindMeaning(const std::vector<FieldMap::Meaning>& meanings, std::string_view function,
+                                     std::string_view path, std::string_view text) {
+  const auto rank = [&](const FieldMap::Meaning& one) {
+    return std::tuple(one.text == text, one.text.size(), one.field.size());
+  };
+  const FieldMap::Meaning* best = nullptr;
+  for (const FieldMap::Meaning& meaning : meanings) {
+    if (!MatchesPattern(meaning.text, text) || (best != nullptr && rank(meaning) <= rank(*best))) continue;
+    const std::string field = Normalized(meaning.field), plain = Normalized(path);
+    if (field.empty() || field == plain || field == Normalized(function) + "." + plain) best = &meaning;
   }
-}
-
-void Fields::Enter(uint32_t object) {
-  if (object == kAbsent || data_[object].kind != Datum::Kind::kMap) return;
-  if (std::ranges::find(fields_, object, &Field::object) != fields_.end()) return;
-  for (uint32_t key = object + 1; key < data_[object].next; key = data_[data_[key].next].next) {
-    fields_.push_back({Normalized(data_[key].text), key, object});
-  }
-}
-
-bool Fields::IsIgnored(const Field& field) const { return std::ranges::contains(ignored_, data_[field.key].text); }
-
-bool Fields::IsMapped(std::string_view role) const { return std::ranges::count(mapped_, role, &Mapped::role) != 0; }
-
-uint32_t Fields::ObjectOf(std::string_view role) const {
-  return std::ranges::find(mapped_, role, &Mapped::role)->object;
-}
-
-uint32_t Fields::Take(std::string_view role, Objects objects, Names names) {
-  for (const uint32_t object : objects) Enter(object);
-  for (const auto& [name, object, value] : mapped_) {
-    if (name == role) return value;
-  }
-  for (const uint32_t object : objects) {
-    Field* best = nullptr;
-    const auto* best_name = names.end();
-    for (Field& field : fields_) {
-      const bool may_contain = field.is_on_path && IsOneOf(role, {"input", "output", "container"});
-      if ((field.is_taken && !may_contain) || field.object != object) continue;
-      const auto* name = std::find(names.begin(), best_name, field.name);
-      if (name == best_name || (name != names.begin() && IsIgnored(field))) continue;
-      best = &field;
-      best_name = name;
-    }
-    if (best == nullptr) continue;
-    best->is_taken = true;
-    return data_[best->key].next;
-  }
-  return kAbsent;
-}
-
-uint32_t Fields::TakeTime(std::string_view role, uint32_t object, Names names) {
-  const uint32_t mapped = Take(role, {object}, {});
-  if (IsMapped(role)) return mapped;
-  for (const std::string_view name : names) {
-    for (Field& field : fields_) {
-      if (field.is_taken || field.object != object || !field.name.starts_with(name) || IsIgnored(field)) continue;
-      const uint32_t value = data_[field.key].next;
-      const Datum::Kind kind = TimeDatum(data_, value).kind;
-      if (kind == Datum::Kind::kBoolean || kind == Datum::Kind::kMap ||
-          !IsTimeSuffix(std::string_view(field.name).substr(name.size())))
-        continue;
-      field.is_taken = true;
-      return value;
-    }
-  }
-  return kAbsent;
-}
-
-std::vector<Fields::Field> Fields::Left() const {
-  std::vector<Field> left;
-  for (const Field& field : fields_) {
-    if (!field.is_taken) left.push_back(field);
-  }
-  return left;
-}
-
-std::string ParentPath(const Data& data, uint32_t key) {
-  std::string path;
-  for (uint32_t at = 1; at < key;) {
-    const uint32_t value = data[at].next;
-    if (key < data[value].next) path += Spelling(data[at]) + ".";
-    at = key < data[value].next ? value + 1 : data[value].next;
-  }
-  return path;
-}
-
-std::vector<std::pair<std::string, uint32_t>> FieldPaths(const Data& data, uint32_t root) {
-  constexpr size_t kPathsMax = 40, kNameBytesMax = 60;
-  std::vector<std::pair<std::string, uint32_t>> paths = {{"", root}};
-  for (size_t i = 0; i < paths.size(); ++i) {
-    const auto [path, object] = paths[i];
-    if (data[object].kind != Datum::Kind::kMap) continue;
-    for (uint32_t key = object + 1; key < data[object].next && paths.size() <= kPathsMax;
-         key = data[data[key].next].next) {
-      paths.emplace_back(absl::StrCat(path, i == 0 ? "" : ".", Spelling(data[key]).substr(0, kNameBytesMax)),
-                         data[key].next);
-    }
-  }
-  paths.erase(paths.begin());
-  return paths;
-}
-
-absl::Status WithMapHint(const absl::Status& error, const Data& data,
-                         const std::vector<std::pair<const char*, uint32_t>>& roles) {
-  const auto paths = FieldPaths(data, 0);
-  if (paths.empty()) return error;
-  std::vector<std::string> entries;
-  for (const auto& [role, value] : roles) {
-    const auto path = std::ranges::find(paths, value, &std::pair<std::string, uint32_t>::second);
-    entries.push_back(absl::StrCat(role, "=", path == paths.end() ? "FIELD" : OneLine(path->first)));
-  }
-  const auto append_path = [](std::string* text, const auto& path) { *text += OneLine(path.first); };
-  return {error.code(), absl::StrCat(error.message(), "\n  fields seen: ", absl::StrJoin(paths, ", ", append_path),
-                                     "\n  to name them, start from ", MapOption(absl::StrJoin(entries, ",")),
-                                     " and fill in or remove each FIELD")};
+  return best;
 }
 
 }  // namespace lockstep::linearizability::format

@@ -61,8 +61,6 @@ struct ReadOptions {
   std::optional<std::string> missing_key;      // This is the key of the operations that name none.
   bool unquotes_integers = false;              // If true, a string such as "7" is read as that integer.
   std::optional<std::string> nil_cell;         // If set, a CSV cell that spells nil in another way is a text.
-  bool infers_roles = true;                    // If true, the data may give roles to fields (role_inference.h).
-  bool wants_table = false;                    // If true, HistoryFile::table also has the fields that are used.
 };
 
 // What somebody who is no client did: the nemesis, or whoever wrote a note. `position`: the client's event before which
@@ -80,12 +78,10 @@ struct Reading {
   std::string other_option;
   ReadOptions other;
   // The verdict that the other reading can overturn. A stricter reading can only overturn a pass.
-  // With kNeither, the reading only offers its option, which has a placeholder.
-  enum class Overturns : uint8_t { kEither, kPass, kViolation, kNeither };
+  enum class Overturns : uint8_t { kEither, kPass, kViolation };
   Overturns overturns = Overturns::kEither;
   // Set if the other reading changes only the semantics, so that the file need not be read again.
   std::optional<Semantics> semantics;
-  bool is_likely = false;  // If true, the other reading is the likelier one, unless the data fits it worse.
 };
 
 // A Caveat describes input that the check leaves out, although the verdict may depend on it.
@@ -93,15 +89,6 @@ struct Caveat {
   std::string words;
   std::string option;  // This option removes the caveat. It is empty if none does.
   Reading::Overturns overturns = Reading::Overturns::kEither;
-  // If set, a violation stands unless it needs an operation that was invoked on one of these lines.
-  std::vector<uint32_t> lines;
-};
-
-// A TableRow gives a field or a kind of outcome its role, in the words of --map.
-struct TableRow {
-  std::string role, text;
-  std::vector<std::string> others;  // These entries of --map give the other plausible roles.
-  bool is_remark = false;           // If true, --map cannot state the role, or would settle a doubt by stating it.
 };
 
 // This option removes the caveat about operations without a key.
@@ -133,7 +120,6 @@ struct HistoryFile {
   // A compare-and-set failed, nobody said what that means, and nothing shows that failures have other causes.
   bool failed_cas_may_be_fact = false;
   std::vector<Caveat> caveats;
-  std::vector<TableRow> table;
   bool quotes_integers = false;  // If true, the file has a string such as "7" and may also have that integer.
   std::optional<std::string> nil_cell;  // If CSV cells spell nil in several ways, this one is nil for certain.
   bool has_parts = false;               // If true, the events come from several files, arrays or tables.

@@ -5,7 +5,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "spec/linearizability/format/ignored_input.h"
-#include "spec/linearizability/format/reading_table.h"
 
 namespace lockstep::linearizability::format {
 namespace {

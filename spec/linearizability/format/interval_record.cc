@@ -4,338 +4,359 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "spec/linearizability/format/custom_functions.h"
 #include "spec/linearizability/format/ignored_input.h"
-#include "spec/linearizability/format/outcome_roles.h"
-#include "spec/linearizability/format/record_list.h"
-#include "spec/linearizability/format/record_parser.h"
+#include "spec/linearizability/format/outcomes.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {
 namespace {
 
-constexpr uint32_t kAbsent = Event::kAbsent;
+class RecordParser {
+ public:
+  RecordParser(const Source& source, const ReadOptions& options, Data& data, const Fields& fields, EventTaker* reporter,
+               const RecordContext& context, IntervalRecord& record)
+      : source_(source),
+        options_(options),
+        data_(data),
+        fields_(fields),
+        reporter_(reporter),
+        context_(context),
+        record_(record),
+        kind_(IsCustom() ? std::nullopt : KindOf(fields.function)) {}
 
-const Names kOldNames = {"expected", "old", "oldvalue", "from", "expect", "expectedvalue"};
-const Names kNewNames = {"new", "newvalue", "to"};
-const Names kDurationNames = {"duration", "latency", "elapsed"};
+  absl::Status Parse() {
+    record_ = {};
+    absl::Status status = ParseInput(record_.invocation);
+    if (status.ok()) status = ParseClient(record_.invocation);
+    if (!status.ok()) return status;
+    record_.completion = record_.invocation;
+    record_.completion.type = Event::Type::kOk;
+    if (status = ParseRecordTimes(source_, fields_, options_.map, context_.clocks, &record_); !status.ok())
+      return status;
+    has_ended_ = record_.completion.type == Event::Type::kOk;
+    FindResult();
+    ParseEnding(record_.completion);
+    if (status = ParseFlags(); !status.ok()) return status;
+    ApplyFlags(record_.completion);
+    for (const Field& field : fields_.all) {
+      if (field.role == Role::kIgnore && field.is_mapped && !IsNull(&field))
+        Report("field " + Quoted(field.column->path));
+    }
+    return ParseResult(record_.completion);
+  }
 
-bool CountsBack(const Fields& fields, uint32_t record) {
-  return fields.IsMapped("return") && Fields(fields).TakeTime("duration", record, kDurationNames) != kAbsent;
-}
+ private:
+  using K = OperationKind;
+  using Kind = Datum::Kind;
+  using Place = UnusedField::Place;
 
-// Takes the begin time. If a field of *record wraps the actual record, changes *record to that.
-uint32_t TakeBegin(Fields& fields, uint32_t* record) {
-  const Names names = {"call",    "start",   "begin",      "invoke", "called",
-                       "started", "invoked", "invocation", "tcall",  "tstart"};
-  const uint32_t begin = fields.TakeTime("call", *record, names);
-  if (begin != kAbsent) return begin;
-  const Names wrappers = {"operation", "op", "record", "entry"};
-  if (Fields trial = fields; trial.TakeTime("call", trial.Take("", {*record}, wrappers), names) == kAbsent)
-    return kAbsent;
-  *record = fields.Take("", {*record}, wrappers);
-  return fields.TakeTime("call", *record, names);
-}
+  static uint32_t ValueOf(const Field* field) { return field == nullptr ? Event::kAbsent : field->value; }
+  bool IsCustom() const { return options_.functions != nullptr; }
+  bool Is(const Field* field, Kind kind) const { return field != nullptr && data_[field->value].kind == kind; }
+  bool IsSet(const Field* field) const { return field != nullptr && !IsZeroValue(data_, field->value); }
+  bool IsNull(const Field* field) const { return field == nullptr || Is(field, Kind::kNil); }
+  bool AreSame(const Field* a, const Field* b) const { return AreEqual(data_, ValueOf(a), ValueOf(b)); }
+  bool IsConditional() const { return kind_ == K::kCompareAndSet || kind_ == K::kAcquire; }
+  bool MayFindNothing() const { return kind_ == K::kRead || kind_ == K::kDequeue; }
+  bool HasFoundFlag() const {
+    return MayFindNothing() || (KindOf(fields_.function) == K::kRead && (result_ == nullptr || !result_->is_object));
+  }
+
+  void Report(const std::string& what) const {
+    if (reporter_ != nullptr) reporter_->Ignore(what);
+  }
+  void ReportUnused(Place place, const Field* field) const {
+    if (reporter_ != nullptr && !field->is_waived)
+      reporter_->Unused({place, fields_.function, field->column->name}, context_.line);
+  }
+
+  // Returns the field with this role. A declared model's object comes before any value in it.
+  const Field* FindValue(Role role) const {
+    const auto object =
+        std::ranges::find_if(fields_.all, [&](const Field& f) { return f.role == role && f.is_object; });
+    return object != fields_.all.end() ? &*object : fields_.Find(role);
+  }
+
+  absl::Status ParseInput(Event& event) {
+    if (fields_.function.empty())
+      return source_.Expected(data_[0].offset, "an op: the function's name, such as \"read\"");
+    event.offset = data_[0].offset;
+    event.f = fields_.function;
+    event.is_record = true;
+    event.key_parts = fields_.KeyParts();
+    if (!event.key_parts.empty()) event.key = event.key_parts.back();
+    argument_ = FindValue(Role::kInput);
+    if (IsNull(argument_) && fields_.Find(Role::kValue) != nullptr) argument_ = fields_.Find(Role::kValue);
+    event.value = ValueOf(argument_);
+    event.value_is_record = argument_ != nullptr && argument_->is_object;
+    if (!event.value_is_record) ParseExchange(event);
+    if (!IsNull(fields_.Find(Role::kGuards))) event.guards = fields_[Role::kGuards];
+    if (!IsNull(fields_.Find(Role::kElse))) event.otherwise = fields_[Role::kElse];
+    const bool has_steps = argument_ != nullptr && ValueReader::LooksLikeSteps(data_, argument_->value);
+    has_result_ = !kind_ || has_steps || MayFindNothing() || kind_ == K::kRange;
+    if (has_steps || !(MayFindNothing() || kind_ == K::kDelete || kind_ == K::kAcquire)) return absl::OkStatus();
+    // The function takes no argument, unless that is a pair [key nil] of jepsen.independent.
+    const bool is_pair = Is(argument_, Kind::kVector) && data_[event.value].integer == 2 &&
+                         (options_.independent || data_[data_[event.value + 1].next].kind == Kind::kNil);
+    if (is_pair) return absl::OkStatus();
+    event.value = Event::kAbsent;
+    if (IsSet(argument_) && argument_->role == Role::kInput && event.key == Event::kAbsent &&
+        !AreSame(argument_, fields_.Find(Role::kOutput)))
+      ReportUnused(Place::kArgument, argument_);
+    return absl::OkStatus();
+  }
+
+  // Builds the pair [old new] of a compare-and-set whose two values are separate fields. A missing one is nil.
+  void ParseExchange(Event& event) {
+    const Field *old = fields_.Find(Role::kOld), *fresh = fields_.Find(Role::kNew);
+    if (KindOf(fields_.function) != K::kCompareAndSet) {
+      if (IsNull(argument_) && IsSet(fresh) && kind_ == K::kWrite)
+        event.value = (argument_ = std::exchange(fresh, nullptr))->value;
+      // Go writes these fields for every function, with zero values.
+      if (IsSet(old)) ReportUnused(Place::kConflict, old);
+      if (IsSet(fresh) && !AreSame(fresh, argument_)) ReportUnused(Place::kConflict, fresh);
+      return;
+    }
+    if (IsNull(old) && IsNull(fresh) && (argument_ == nullptr || Is(argument_, Kind::kVector))) return;
+    if (IsNull(fresh) && argument_ != nullptr) fresh = argument_;
+    if (IsSet(argument_) && !AreSame(argument_, fresh)) ReportUnused(Place::kConflict, argument_);
+    event.value = data_.Begin(Kind::kVector, event.offset);
+    for (const Field* part : {old, fresh}) {
+      if (part == nullptr) {
+        data_.Add(Kind::kNil, event.offset);
+        continue;
+      }
+      const uint32_t shift = data_.size() - part->value;
+      for (uint32_t i = part->value, end = data_[i].next; i < end; ++i) data_.AddShifted(data_[i], shift);
+    }
+    data_.End(event.value, 2);
+  }
+
+  absl::Status ParseClient(Event& event) {
+    const Field* client = fields_.Find(Role::kClient);
+    if (IsNull(client)) return absl::OkStatus();
+    const Datum& datum = data_[client->value];
+    if (datum.kind >= Kind::kVector) return source_.Expected(datum.offset, "a client: a number or a name");
+    event.process_told = true;
+    const std::string name = fields_.Joined(Role::kClient);
+    // A client id that does not fit a process number, such as a random 64-bit id, is kept as a name.
+    if (datum.kind == Kind::kInteger && datum.integer >= 0 && datum.integer <= INT32_MAX && name == Spelling(datum)) {
+      event.process = static_cast<uint32_t>(datum.integer);
+    } else {
+      event.process_name = data_.Keep(name);
+    }
+    return absl::OkStatus();
+  }
+
+  void FindResult() {
+    result_ = FindValue(Role::kOutput);
+    if (result_ != nullptr && IsStatusAsResult(fields_, *result_, options_.map)) result_ = nullptr;
+    // The value of a flat record is the result, unless the function takes it as its argument.
+    const Field* value = fields_.Find(Role::kValue);
+    const bool is_argument = value == argument_ && record_.invocation.value != Event::kAbsent;
+    if (value == nullptr || kind_ == K::kRange || (is_argument && !has_result_)) return;
+    if (result_ == nullptr || (result_->is_waived && has_result_)) {
+      if (has_result_ || IsSet(value) || Is(value, Kind::kBoolean)) result_ = value;
+    } else if (MayFindNothing() && IsSet(value) && !AreSame(value, result_)) {
+      ReportUnused(Place::kConflict, value);
+    }
+  }
+
+  void ParseEnding(Event& event) {
+    ending_ = EndingOf(fields_, Layout::kRecords, options_.map);
+    const Field* field = ending_.field;
+    if (ValueOf(field) == ValueOf(result_)) result_ = nullptr;
+    // The survey has refused such values, unless only the call shows that they have no meaning.
+    if (has_ended_ && !ending_.unknown.empty()) ReportUnused(Place::kConflict, ending_.unknown.front());
+    if (!has_ended_ || ending_.word == OutcomeWord::kUnknown) {
+      event.type = Event::Type::kInfo;
+      if (ending_.word == OutcomeWord::kUnknown && field->role == Role::kError)
+        Report("result of an operation with the error " + Quoted(PatternOf(fields_, *field)) +
+               ", whose outcome is unknown");
+    } else if (ending_.word == OutcomeWord::kAbsent && (HasFoundFlag() || kind_ == K::kDelete)) {
+      is_absent_ = true;
+    } else if (ending_.word == OutcomeWord::kOk) {
+      if (kind_ == K::kDelete && Normalized(data_[field->value].text) == "found") ReportUnused(Place::kResult, field);
+    } else if (ending_.word != OutcomeWord::kReturn) {
+      event.type = Event::Type::kFail;
+      if (ending_.word == OutcomeWord::kAbsent && kind_ != K::kCompareAndSet) ReportUnused(Place::kResult, field);
+      const std::string_view text = data_[field->value].text;
+      if (!ending_.is_mapped && !MayFindNothing() && IsOneOf(Normalized(text), {"failed", "failure"}))
+        event.vague_failure = text;
+      if (ending_.refusal != nullptr && !MayFindNothing()) event.vague_failure = PatternOf(fields_, *ending_.refusal);
+      event.may_be_refused = ending_.word == OutcomeWord::kFail;
+    }
+  }
+
+  absl::Status ParseFlags() {
+    found_ = IsNull(fields_.Find(Role::kFound)) ? nullptr : fields_.Find(Role::kFound);
+    record_.is_padded = KindOf(fields_.function) == K::kRead && fields_.Find(Role::kSwapped) != nullptr;
+    const bool has_swapped = !context_.is_padded || IsConditional() ||
+                             KindOf(fields_.function).value_or(K::kCompareAndSet) == K::kCompareAndSet;
+    for (const Field& field : fields_.all) {
+      const bool is_verdict = &field == result_ && IsConditional() && Is(result_, Kind::kBoolean);
+      if ((!is_verdict && (field.role < Role::kSuccess || field.role > Role::kTimeout)) || IsNull(&field)) continue;
+      const std::optional<bool> flag = FlagOf(data_[field.value]);
+      if (!flag) return source_.Expected(data_[field.value].offset, "true or false, or 1 or 0");
+      if (is_verdict) result_ = nullptr;
+      uint8_t& flags = *flag ? record_.true_flags : record_.false_flags;
+      if (field.role == Role::kSuccess) flags |= kOkFlag;
+      if (is_verdict || (field.role == Role::kSwapped && has_swapped)) flags |= kSwappedFlag;
+      if (field.role == Role::kFound && HasFoundFlag()) flags |= kFoundFlag;
+    }
+    is_found_ = found_ != nullptr && FlagOf(data_[found_->value]) == true;
+    return absl::OkStatus();
+  }
+
+  // Returns the map's entry for a false flag "ok", or null.
+  const FieldMap::Meaning* MeaningOfFalse() const {
+    const Field* flag = fields_.Find(Role::kSuccess);
+    if (flag == nullptr) return nullptr;
+    const FieldMap::Meaning* meaning =
+        FindMeaning(options_.map.outcomes, fields_.function, flag->column->path, "false");
+    if (meaning == nullptr || meaning->text != "false") meaning = MappedOutcome(fields_, *flag, options_.map);
+    // A general entry for 0 is about a status, unless the record has none.
+    if (meaning != nullptr && meaning->field.empty() && meaning->text != "false" && ending_.field != nullptr)
+      return nullptr;
+    return meaning == nullptr || meaning->text.contains('*') ? nullptr : meaning;
+  }
+
+  // Notes what record_conventions.h needs, and applies a time that stands for "never".
+  void NoteConventions(Event& event) {
+    record_.has_nonzero_result = IsSet(result_) || is_found_;
+    record_.has_zero_result = !record_.has_nonzero_result && !(IsNull(result_) && found_ == nullptr);
+    record_.has_output_object = result_ != nullptr && !result_->column->is_flat;
+    const bool says_ok = ending_.word == OutcomeWord::kOk && ending_.field->role != Role::kPhase;
+    record_.is_blank =
+        event.type == Event::Type::kOk && !says_ok && !is_absent_ && record_.true_flags == 0 && !IsSet(result_);
+    if (record_.is_blank &&
+        ((IsInfiniteTime(record_.end) && !IsInfiniteTime(record_.begin)) || record_.end == context_.never)) {
+      event.type = Event::Type::kInfo;
+      record_.is_blank = false;
+      Report("empty output of an operation that returns at the greatest time, whose outcome is unknown");
+    }
+  }
+
+  void ApplyFlags(Event& event) {
+    NoteConventions(event);
+    if (event.type != Event::Type::kOk) return;
+    int is_false =
+        record_.false_flags | (HasFoundFlag() && IsSet(result_) ? 0 : context_.false_if_missing & ~record_.true_flags);
+    if (found_ != nullptr && !IsConditional() && !context_.ok_is_general) is_false &= ~kOkFlag;
+    const bool is_not_ok = (record_.false_flags & is_false & kOkFlag) != 0;
+    const FieldMap::Meaning* entry = is_not_ok ? MeaningOfFalse() : nullptr;
+    const std::string_view meaning = entry == nullptr ? std::string_view() : entry->name;
+    if (is_absent_ || (meaning == "absent" && (HasFoundFlag() || kind_ == K::kDelete))) {
+      is_absent_ = true;
+    } else if (MayFindNothing() && (is_false & kOkFlag) != 0 && (record_.true_flags & kFoundFlag) == 0) {
+      // A false Go-style `ok` flag may mean a failure or an absent key. ReadOptions::missing_result decides which.
+      if (IsSet(result_) && meaning.empty()) ReportUnused(Place::kResult, result_);
+      if (context_.reads_nil_as_ok || meaning == "unknown" || (entry != nullptr && !entry->field.empty()))
+        event.type = Event::Type::kInfo;
+      result_ = nullptr;
+    } else if ((is_false & kFoundFlag) != 0) {
+      is_absent_ = true;
+    } else if (is_false != 0 && !MayFindNothing()) {
+      const bool says_ok = ending_.word == OutcomeWord::kOk && ending_.field->role == Role::kOutcome;
+      if (is_not_ok && says_ok && kind_ && !IsConditional())
+        ReportUnused(Place::kConflict, fields_.Find(Role::kSuccess));
+      event.type = meaning == "unknown" ? Event::Type::kInfo : Event::Type::kFail;
+      const bool is_general = is_not_ok && kind_ && (!IsConditional() || context_.ok_is_general);
+      if (is_general && meaning.empty()) event.vague_failure = "false";
+      event.may_be_refused = is_general && context_.has_swapped_flags && meaning != "mismatch";
+    }
+  }
+
+  // Replaces an operation that had no effect by the one that says the same about the state.
+  void Replace(std::string_view function, uint32_t argument) {
+    record_.invocation.f = record_.completion.f = function;
+    record_.invocation.value = record_.completion.value = argument;
+  }
+
+  absl::Status ParseResult(Event& event) {
+    event.branch = fields_[Role::kBranch];
+    event.guards = event.otherwise = Event::kAbsent;
+    const bool is_ok = event.type == Event::Type::kOk;
+    event.may_be_refused = event.may_be_refused && kind_ == K::kCompareAndSet;
+    // Where the file has another way to say that a comparison failed, any other failure is a refusal.
+    const bool has_flag = ((record_.true_flags | record_.false_flags) & kSwappedFlag) != 0;
+    if (event.may_be_refused && event.value != Event::kAbsent && context_.line != 0 && !options_.independent &&
+        (options_.map.HasOutcome("mismatch") || ending_.refusal != nullptr ||
+         (context_.has_swapped_flags && !has_flag)) &&
+        data_[event.value].integer == 2) {
+      Replace("write", data_[event.value + 1].next);
+      event.may_be_refused = false;
+    }
+    if (!has_ended_ && context_.clocks.has_ends && MayFindNothing() && IsSet(result_))
+      ReportUnused(Place::kResult, result_);
+    // The models cannot tell a key that holds nil from one that is absent.
+    if (MayFindNothing() && is_ok && is_found_ && (is_absent_ || Is(result_, Kind::kNil)))
+      ReportUnused(Place::kResult, found_);
+    if (is_absent_ && is_ok) {
+      if (IsSet(result_)) ReportUnused(Place::kConflict, result_);
+      if (kind_ == K::kDelete && context_.line != 0) Replace("read", Event::kAbsent);
+      event.value = data_.size();
+      data_.Add(Kind::kNil, event.offset);
+      return absl::OkStatus();
+    }
+    if (IsCustom() && !HasFoundFlag() && is_found_) ReportUnused(Place::kResult, found_);
+    if (!has_result_ && kind_ != K::kAcquire && kind_ != K::kTransaction) return AccountForResult(event);
+    event.value = ValueOf(result_);
+    event.value_is_record = result_ != nullptr && result_->is_object;
+    record_.reads_nil_as_ok = MayFindNothing() && Is(result_, Kind::kNil) && (record_.true_flags & kOkFlag) != 0;
+    return absl::OkStatus();
+  }
+
+  // Reports what a function returned although the model gives it no result.
+  absl::Status AccountForResult(const Event& event) const {
+    if (event.type == Event::Type::kInfo || (event.type == Event::Type::kFail && !IsConditional()))
+      return absl::OkStatus();
+    if (context_.has_unused_result && !Is(result_, Kind::kBoolean)) return absl::OkStatus();
+    // A number may be the outcome of a cas that has no flag.
+    if (kind_ == K::kCompareAndSet && Is(result_, Kind::kInteger) && ValueOf(result_) != ValueOf(argument_) &&
+        ending_.field == nullptr && (record_.true_flags | record_.false_flags | context_.false_if_missing) == 0)
+      ReportUnused(Place::kCode, result_);
+    const bool repeats = AreEqual(data_, ValueOf(result_), event.value) ||
+                         (IsSet(result_) && AreSame(result_, argument_) && kind_ == K::kCompareAndSet);
+    // For these functions, even a zero, a flag or the argument can describe the state. For others it acknowledges.
+    const bool is_telling = kind_ == K::kDelete || kind_ == K::kDeleteRange || kind_ == K::kAdd;
+    if (!is_telling && Is(result_, Kind::kBoolean) && !IsSet(result_) && !repeats && !result_->is_waived)
+      return source_.ErrorAt(data_[result_->value].offset,
+                             "this result may mean a failure; write \"ok\": false for one");
+    const bool is_number = Is(result_, Kind::kInteger) || Is(result_, Kind::kBoolean);
+    const bool is_news = IsSet(result_) && !Is(result_, Kind::kBoolean) && !repeats;
+    const bool is_argument = ValueOf(result_) == ValueOf(argument_) && event.value != Event::kAbsent;
+    for (const Field* field : {!is_argument && (is_news || (is_telling && is_number)) ? result_ : nullptr,
+                               is_telling || is_found_ ? found_ : nullptr}) {
+      if (IsNull(field)) continue;
+      Report("result of " + std::string(Name(*kind_)));
+      ReportUnused(Place::kResult, field);
+    }
+    return absl::OkStatus();
+  }
+
+  const Source& source_;
+  const ReadOptions& options_;
+  Data& data_;
+  const Fields& fields_;
+  EventTaker* const reporter_;
+  const RecordContext& context_;
+  IntervalRecord& record_;
+  const std::optional<K> kind_;  // This is nullopt for a declared model.
+  const Field *argument_ = nullptr, *result_ = nullptr, *found_ = nullptr;
+  Ending ending_;
+  bool has_result_ = false;  // If true, the record's function returns a value.
+  bool has_ended_ = true;
+  bool is_absent_ = false;  // If true, the record says that the key does not exist.
+  bool is_found_ = false;   // If true, a flag says that it does.
+};
 
 }  // namespace
 
-RecordParser::RecordParser(const Source& source, const ReadOptions& options, Data& data, EventTaker* reporter,
-                           const RecordContext& context)
-    : source_(source),
-      options_(options),
-      data_(data),
-      reporter_(reporter),
-      context_(context),
-      fields_(data, 0, options.map, options.ignored_fields) {
-  begin_ = TakeBegin(fields_, &top_);
-  const Names inputs = {"input", "request", "req", "in", "args", "cmd", "command"};
-  const Names outputs = {"output", "response", "result", "resp", "res", "reply", "out"};
-  input_ = NamesRequest(inputs) ? kAbsent : fields_.Take("input", {top_}, inputs);
-  output_ = fields_.Take("output", {top_}, outputs);
-  argument_ = Unwrap("input", inputs, &input_);
-  result_ = Unwrap("output", outputs, &output_);
-  end_ = fields_.TakeTime("return", top_,
-                          {"return", "end", "complete", "finish", "ret", "returned", "ended", "completed", "finished",
-                           "completion", "response", "treturn", "tend"});
-  // Beside "invoke", a bare "response" is a time.
-  if (end_ == kAbsent && begin_ != kAbsent && result_ != kAbsent && Normalized(NameOf(begin_)).starts_with("invo") &&
-      Normalized(NameOf(result_)) == "response") {
-    end_ = result_;
-    result_ = output_ = kAbsent;
-  }
-  // With --map return=, a duration may count back from the end.
-  counts_back_ = begin_ == kAbsent && CountsBack(fields_, top_);
-  if (counts_back_) std::swap(begin_, end_);
-  const bool uses_duration = end_ == kAbsent && context.scale.has_value();
-  Fields trial = fields_;
-  duration_ = (uses_duration ? fields_ : trial).TakeTime("duration", top_, kDurationNames);
-  const Names functions = {"op", "f", "operation", "kind", "optype", "opname", "method", "action", "type"};
-  function_ = fields_.Take("op", {input_, top_}, functions);
-  if (IsObject(function_) && input_ == kAbsent) {
-    input_ = function_;
-    function_ = fields_.Take("", {input_}, functions);
-  } else if (function_ == kAbsent && input_ != kAbsent && KindOf(data_[input_].text)) {
-    std::swap(function_, input_);
-    argument_ = kAbsent;
-  } else if (function_ == kAbsent && fields_.IsMapped("input")) {
-    Fields bare = fields_;
-    const uint32_t name = bare.Take("", {top_}, inputs);
-    if (name != kAbsent && KindOf(data_[name].text)) function_ = fields_.Take("", {top_}, inputs);
-  }
-  if (function_ != kAbsent) f_ = options.map.FunctionOf(data_[function_]);
-  if (IsCustom() && argument_ == kAbsent) argument_ = TakeForModel(input_, /*is_output=*/false);
-  if (IsCustom() && result_ == kAbsent) result_ = TakeForModel(output_, /*is_output=*/true);
-  client_ = fields_.Take("client", {top_},
-                         {"clientid", "client", "process", "processid", "worker", "workerid", "threadid", "cid"});
-  key_ = fields_.Take("key", {input_, top_}, {"key", "k"});
-  if (argument_ == kAbsent || (argument_ == input_ && IsNull(input_))) {
-    const uint32_t value =
-        fields_.Take("", {input_, top_}, {"value", "arg", "argument", "val", "v", "inputvalue", "writevalue", "delta"});
-    if (value != kAbsent) argument_ = value;
-  }
-  if (result_ == kAbsent) result_ = fields_.Take("", {output_}, {"value", "result", "val", "v"});
-  if (result_ == kAbsent)
-    result_ = fields_.Take("", {top_}, {"outputvalue", "readvalue", "returnvalue", "resultvalue"});
-  status_ = fields_.Take("outcome", {output_, top_}, {"status", "outcome"});
-}
-
-absl::Status RecordParser::Parse(IntervalRecord* record) {
-  *record = {};
-  absl::Status status = ParseInput(&record->invocation);
-  if (status.ok()) status = ParseClient(&record->invocation);
-  if (!status.ok()) return status;
-  record->completion = record->invocation;
-  record->completion.type = Event::Type::kOk;
-  status = ParseTimes(record);
-  record->invocation.lacks_end = record->completion.lacks_end = end_ == kAbsent && !context_.scale;
-  if (status.ok()) status = ParseOutcome(&record->completion);
-  if (status.ok()) status = ParseFlags(record);
-  if (status.ok()) status = ParseResult(record);
-  if (!status.ok()) return status;
-  for (Event::Reason& reason : record->completion.reasons)
-    reason.contradicts_success = says_ok_ || (record->true_flags & kOkFlag) != 0;
-  AccountForRest(*record);
-  if (options_.wants_table) ListRoles(record);
-  return absl::OkStatus();
-}
-
-RecordParts RecordParser::Parts() {
-  RecordParts parts{client_, begin_, end_, duration_, function_, key_, argument_, result_, status_};
-  parts.error = fields_.Take("error", {output_, top_}, kErrorNames);
-  parts.ok = fields_.Take("", {output_, top_}, kOkNames);
-  parts.swapped = fields_.Take("swapped", {output_, top_}, kSwappedNames);
-  parts.found = fields_.Take("found", {output_, top_}, kFoundNames);
-  parts.old = fields_.Take("old", {input_, top_}, kOldNames);
-  parts.fresh = fields_.Take("new", {input_, top_}, kNewNames);
-  parts.f = f_;
-  for (const Fields::Field& field : fields_.Left()) {
-    if (field.key + 1 != duration_ && !IsIgnoredField(options_, f_, data_[field.key].text))
-      parts.rest.push_back(field.key + 1);
-  }
-  return parts;
-}
-
-absl::Status RecordParser::WithHint(const absl::Status& error) const {
-  uint32_t function = function_;
-  for (const auto& [path, value] : FieldPaths(data_, 0)) {
-    if (function == kAbsent && KindOf(data_[value].text)) function = value;
-  }
-  return WithMapHint(error, data_,
-                     {{"client", client_},
-                      {"call", begin_},
-                      {"return", end_},
-                      {"op", function},
-                      {"key", key_},
-                      {"input", argument_},
-                      {"output", result_},
-                      {"outcome", status_}});
-}
-
-bool RecordParser::NamesRequest(Names inputs) const {
-  const uint32_t name =
-      FieldOf(data_, top_, "req") != kAbsent ? FieldOf(data_, top_, "req") : FieldOf(data_, top_, "request");
-  if (name == kAbsent || data_[name].kind >= Kind::kVector || KindOf(data_[name].text) || fields_.IsMapped("input"))
-    return false;
-  Fields trial = fields_;
-  return trial.Take("", {top_}, inputs) == name &&
-         (NameOf(name) == options_.map.pair || trial.Take("", {top_}, {"value", "val"}) != kAbsent);
-}
-
-uint32_t RecordParser::Unwrap(std::string_view role, Names names, uint32_t* part) {
-  if (IsObject(*part)) return kAbsent;
-  if (!fields_.IsMapped(role)) return *part;
-  if (fields_.ObjectOf(role) != top_) return std::exchange(*part, fields_.ObjectOf(role));
-  Fields trial = fields_;
-  const bool has_object = IsObject(trial.Take("container", {top_}, names));
-  return std::exchange(*part, has_object ? fields_.Take("container", {top_}, names) : kAbsent);
-}
-
-uint32_t RecordParser::TakeForModel(uint32_t object, bool is_output) {
-  if (!IsObject(object)) object = top_;
-  bool is_used = false;
-  for (uint32_t key = object + 1; key < data_[object].next; key = data_[data_[key].next].next) {
-    if (!options_.functions->UsesField(f_, is_output, data_[key].text)) continue;
-    is_used = true;
-    const std::string name = Normalized(data_[key].text);
-    if (!IsOneOf(name, {"key", "error", "err", "unknown", "timeout"})) fields_.Take("", {object}, {name});
-  }
-  return is_used ? object : kAbsent;
-}
-
-void RecordParser::OfferToModel(uint32_t object, uint32_t* value, Event* event) const {
-  if (*value == kAbsent && std::ranges::count(fields_.Left(), object, &Fields::Field::object) != 0) *value = object;
-  event->value_is_record = *value != kAbsent && IsObject(*value) && (*value == object || *value == top_);
-}
-
-absl::Status RecordParser::ParseInput(Event* event) {
-  if (f_.empty()) {
-    return source_.Expected(
-        data_[function_ == kAbsent ? 0 : function_].offset,
-        "an op: the function's name, such as \"read\", or a code that is mapped as in --map read=0,write=1");
-  }
-  event->offset = data_[0].offset;
-  event->f = f_;
-  event->is_record = true;
-  event->lacks_client = IsNull(client_);
-  event->scope = fields_.Take("scope", {}, {});
-  kind_ = IsCustom() ? std::nullopt : KindOf(f_);
-  if (const uint32_t outer = fields_.Take("key", {top_}, {"key"}); IsNull(key_)) {
-    key_ = IsNull(outer) ? kAbsent : outer;
-  } else if (!IsNull(outer) && !AreEqual(outer, key_)) {
-    return source_.ErrorAt(data_[outer].offset, "this key differs from the key in the input");
-  }
-  event->key = key_;
-  event->value = argument_;
-  if (!IsCustom()) ParseExchange(event);
-  if (kind_ == K::kTransaction) {
-    event->guards = fields_.Take("", {input_, top_}, {"guards"});
-    event->otherwise = fields_.Take("", {input_, top_}, {"else"});
-    if (IsNull(event->guards)) event->guards = kAbsent;
-    if (IsNull(event->otherwise)) event->otherwise = kAbsent;
-  }
-  const bool has_steps = argument_ != kAbsent && ValueReader::LooksLikeSteps(data_, argument_);
-  has_result_ = !kind_ || has_steps || MayFindNothing() || kind_ == K::kRange;
-  if (IsCustom()) OfferToModel(input_, &event->value, event);
-  const bool takes_argument = has_steps || !(MayFindNothing() || kind_ == K::kDelete || kind_ == K::kAcquire);
-  if (takes_argument || Is(argument_, Kind::kVector)) return absl::OkStatus();
-  event->value = kAbsent;
-  // ParseResult accounts for the value of a flat read.
-  const bool is_flat_read = MayFindNothing() && HasFlatValue() && !fields_.IsMapped("output");
-  if (!is_flat_read && IsSet(argument_) && key_ == kAbsent && (IsInInput(argument_) || result_ != kAbsent) &&
-      !AreEqual(argument_, result_))
-    ReportUnused(Place::kArgument, argument_);
-  // The value of a flat record is the result if the function takes no argument.
-  if (IsInInput(argument_) || has_result_ || result_ != kAbsent) return absl::OkStatus();
-  if (IsSet(argument_) || Is(argument_, Kind::kBoolean)) result_ = argument_;
-  return absl::OkStatus();
-}
-
-void RecordParser::ParseExchange(Event* event) {
-  if (kind_ != K::kCompareAndSet) {
-    // Go writes these fields for every function, with zero values.
-    for (const uint32_t value : {fields_.Take("old", {top_}, kOldNames), fields_.Take("new", {top_}, kNewNames)}) {
-      if (IsSet(value)) ReportUnused(Place::kConflict, value);
-    }
-    return;
-  }
-  const uint32_t expected = old_ = fields_.Take("old", {input_, top_}, kOldNames);
-  if (expected == kAbsent) return;
-  uint32_t replacement = fields_.Take("new", {input_, top_}, kNewNames);
-  if (replacement == kAbsent) replacement = argument_;
-  if (replacement == kAbsent) return;
-  if (IsSet(argument_) && !AreEqual(argument_, replacement)) ReportUnused(Place::kConflict, argument_);
-  event->value = data_.Begin(Kind::kVector, data_[expected].offset);
-  for (const uint32_t part : {expected, replacement}) {
-    const uint32_t shift = data_.size() - part;
-    for (uint32_t i = part, end = data_[part].next; i < end; ++i) data_.AddShifted(data_[i], shift);
-  }
-  data_.End(event->value, 2);
-}
-
-absl::Status RecordParser::ParseClient(Event* event) {
-  if (IsNull(client_)) return absl::OkStatus();
-  const Datum& datum = data_[client_];
-  event->process_told = true;
-  if (datum.kind == Kind::kInteger && datum.integer >= 0 && datum.integer <= INT32_MAX) {
-    event->process = static_cast<uint32_t>(datum.integer);
-  } else if (datum.kind == Kind::kInteger) {
-    // A client id that does not fit a process number, such as a random 64-bit id, is kept as a name.
-    event->process_name = data_.Keep(std::to_string(datum.integer));
-  } else if (datum.kind == Kind::kText || datum.kind == Kind::kNumber) {
-    event->process_name = datum.text;
-  } else {
-    return source_.Expected(datum.offset, "a client: a number or a name");
-  }
-  return absl::OkStatus();
-}
-
-void RecordParser::AccountForRest(IntervalRecord& record) const {
-  for (const Fields::Field& field : fields_.Left()) {
-    const uint32_t value = field.key + 1;
-    const bool in_input = field.object == input_, in_output = field.object == output_;
-    if (field.name == "key" && (AreEqual(value, key_) || !IsSet(value))) continue;
-    if (!in_output) record.invocation.unknown_fields.push_back(field.key);
-    if (!in_input) record.completion.unknown_fields.push_back(field.key);
-    if (!IsNull(value))
-      Report(absl::StrCat(in_input ? "input " : in_output ? "output " : "", "field ", Quoted(NameOf(value))));
-  }
-}
-
-void RecordParser::ListRoles(IntervalRecord* record) const {
-  std::vector<std::pair<std::string_view, uint32_t>> named = {{"client", client_},
-                                                              {counts_back_ ? "return" : "call", begin_},
-                                                              {"return", end_},
-                                                              {"duration", duration_},
-                                                              {"op", function_},
-                                                              {"key", key_},
-                                                              {"input", argument_},
-                                                              {"output", result_ == argument_ ? kAbsent : result_},
-                                                              {"old", old_},
-                                                              {"found", found_},
-                                                              {"scope", record->invocation.scope}};
-  for (const Event::Reason& reason : record->completion.reasons)
-    named.emplace_back(reason.is_status ? "outcome" : "error", reason.field);
-  for (const Fields::Field& field : fields_.all()) {
-    const auto role = std::ranges::find(named, field.key + 1, &decltype(named)::value_type::second);
-    if (field.is_taken && role != named.end()) record->invocation.roles.push_back(*role);
-    // An error or a result that this record does not use has its role in others.
-    if (field.is_taken && role == named.end() && !IsObject(field.key + 1) &&
-        (IsSet(field.key + 1) || Is(field.key + 1, Kind::kBoolean)))
-      record->invocation.roles.emplace_back("", field.key + 1);
-  }
-}
-
-bool LooksLikeInvocation(const Data& data, uint32_t root, const ReadOptions& options) {
-  Fields fields(data, root, options.map, options.ignored_fields);
-  for (const uint32_t type : {fields.Take("outcome", {}, {}), fields.Take("", {root}, {"type", "event", "kind"})}) {
-    if (type != kAbsent && IsOneOf(Normalized(options.map.OutcomeOf(data[type])), {"invoke", "call"})) return true;
-  }
-  return false;
-}
-
-bool LooksLikeIntervalRecord(const Data& data, uint32_t root, const ReadOptions& options) {
-  if (IsPorcupineEvent(data, root)) return true;
-  if (FieldOf(data, root, "lockstep") != kAbsent || LooksLikeInvocation(data, root, options)) return false;
-  Fields fields(data, root, options.map, options.ignored_fields);
-  return TakeBegin(fields, &root) != kAbsent || CountsBack(fields, root);
-}
-
-RecordParts PartsOfRecord(const Source& source, const ReadOptions& options, Data& data) {
-  const RecordContext context;
-  return RecordParser(source, options, data, nullptr, context).Parts();
-}
-
-absl::Status WithRecordHint(const absl::Status& error, const Source& source, const ReadOptions& options, Data data) {
-  return RecordParser(source, options, data, nullptr, {}).WithHint(error);
-}
-
-absl::Status ParseIntervalRecord(const Source& source, const ReadOptions& options, Data& data, EventTaker* reporter,
-                                 IntervalRecord* record, const RecordContext& context) {
-  return RecordParser(source, options, data, reporter, context).Parse(record);
+absl::Status ParseIntervalRecord(const Source& source, const ReadOptions& options, Data& data, const Fields& fields,
+                                 EventTaker* reporter, IntervalRecord* record, const RecordContext& context) {
+  return RecordParser(source, options, data, fields, reporter, context, *record).Parse();
 }
 
 }  // namespace lockstep::linearizability::format

@@ -13,13 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "spec/linearizability/format/csv.h"
 #include "spec/linearizability/format/datum.h"
-#include "spec/linearizability/format/durations.h"
 #include "spec/linearizability/format/event_time.h"
 #include "spec/linearizability/format/interval_record.h"
-#include "spec/linearizability/format/json.h"
-#include "spec/linearizability/format/map_formats.h"
 #include "spec/linearizability/format/record_conventions.h"
 #include "spec/linearizability/format/record_list.h"
 
@@ -105,24 +101,9 @@ std::vector<uint32_t> EventsByTime(const std::vector<Interval>& intervals) {
 
 }  // namespace
 
-bool IsInterval(const Source& source, size_t begin, const ReadOptions& options) {
-  if (!options.map.pair.empty()) return true;
-  JsonScanner scanner(source.text(), begin);
-  Data data;
-  if (const std::optional<CsvTable> table = CsvTable::At(source, begin)) {
-    size_t at = table->first_row();
-    return table->ReadRow(&at, data).ok() && LooksLikeIntervalRecord(data, 0, options);
-  }
-  if (scanner.Peek() != '{' || !scanner.Read(data)) return false;
-  const uint32_t records = WrappedRecords(data, options);
-  if (records == Event::kAbsent) return LooksLikeIntervalRecord(data, 0, options);
-  return data[records].integer != 0 && data[records + 1].kind == Datum::Kind::kMap &&
-         LooksLikeIntervalRecord(data, records + 1, options);
-}
-
-absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options,
-                           bool* has_ties, HistoryFile* notes) {
-  RecordList records(source, begin, options);
+absl::Status ReadIntervals(const Source& source, EventTaker& taker, const ReadOptions& options, bool* has_ties,
+                           HistoryFile* notes) {
+  RecordList records(source, options);
   if (absl::Status status = records.Scan(taker); !status.ok()) return status;
   RecordConventions conventions(options);
   std::vector<Interval> intervals;
@@ -130,12 +111,9 @@ absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker
   std::map<std::tuple<bool, uint32_t, std::string>, uint32_t> client_numbers;
   Data data;
   IntervalRecord record;
-  std::optional<double> scale;
   const auto parse = [&](size_t index, EventTaker* reporter, RecordContext context) {
-    records.Load(index, data);
-    context.scale = scale;
-    const absl::Status parsed = ParseIntervalRecord(source, options, data, reporter, &record, context);
-    return parsed.ok() ? parsed : WithRecordHint(parsed, source, options, data);
+    context.clocks = records.clocks();
+    return ParseIntervalRecord(source, options, data, records.Load(index, data), reporter, &record, context);
   };
   const auto client_of = [&](const Event& event) {
     const auto [client, is_new] = client_numbers.try_emplace(
@@ -143,16 +121,6 @@ absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker
     if (is_new) clients.push_back({.is_sequential = event.process_told, .is_named = event.process_told});
     return client->second;
   };
-  // Durations count only if no record has an end time.
-  Durations durations;
-  for (size_t index = 0; index < records.size() && !record.has_end; ++index) {
-    if (absl::Status parsed = parse(index, nullptr, {}); !parsed.ok()) return parsed;
-    if (!record.duration || record.duration->duration < 0 || record.duration->duration >= INT64_MAX / 2) continue;
-    if (record.invocation.process_told) record.duration->client = client_of(record.invocation);
-    durations.Add(*record.duration);
-  }
-  HistoryFile unwanted;
-  if (!record.has_end && !durations.empty()) scale = durations.Settle(options, notes != nullptr ? notes : &unwanted);
   LineCounter lines(source.text());
   for (size_t index = 0; index < records.size(); ++index) {
     if (absl::Status parsed = parse(index, nullptr, {}); !parsed.ok()) return parsed;
@@ -168,7 +136,7 @@ absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker
   if (notes != nullptr) notes->has_clients = !client_numbers.contains({false, 0, ""});
 
   std::vector<uint32_t> order(2 * intervals.size());
-  if (options.order == EventOrder::kFile) {
+  if (options.order == EventOrder::kFile && !records.has_pairs()) {
     std::iota(order.begin(), order.end(), 0u);
   } else {
     std::ranges::stable_sort(intervals, {}, [](const Interval& i) { return std::pair(i.begin, i.end); });
@@ -191,7 +159,7 @@ absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker
     // Every event counts as having a process id. If the record has no client id, the id is the number of its lane,
     // which is the sequence of non-overlapping operations that it was assigned to.
     event.process_told = true;
-    if (absl::Status added = taker.Add(data, event); !added.ok()) return WithRecordHint(added, source, options, data);
+    if (absl::Status added = taker.Add(data, event); !added.ok()) return added;
   }
   return absl::OkStatus();
 }

@@ -7,8 +7,6 @@
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INTERVALS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INTERVALS_H_
 
-#include <cstddef>
-
 #include "absl/status/status.h"
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/history_file.h"
@@ -16,14 +14,10 @@
 
 namespace lockstep::linearizability::format {
 
-// Returns true if the JSON object at `begin` is a record of a whole operation with its begin and end time, or wraps
-// such records.
-bool IsInterval(const Source& source, size_t begin, const ReadOptions& options = {});
-
 // Reads a sequence or an array of records. Sets *has_ties, if given, when a sequential client begins an operation at
 // the time at which its previous one ended, so that ReadOptions::ties matters. Adds its other assumptions and doubts to
 // *notes, if given. Errors: InvalidArgument with the position in `source`.
-absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options = {},
+absl::Status ReadIntervals(const Source& source, EventTaker& taker, const ReadOptions& options = {},
                            bool* has_ties = nullptr, HistoryFile* notes = nullptr);
 
 }  // namespace lockstep::linearizability::format

@@ -7,6 +7,7 @@
 #include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/edn.h"
 #include "spec/linearizability/format/event.h"
+#include "spec/linearizability/format/fields.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {
@@ -126,7 +127,7 @@ absl::Status ReadColumns(const Source& source, size_t begin, size_t end, Data& d
 
 // The same data as the map of fields that event.h reads.
 absl::Status AddColumns(const Source& source, const Data& columns, size_t offset, std::string_view free_text,
-                        Data& fields, EventTaker& taker) {
+                        Data& fields, FieldFinder& finder, EventTaker& taker) {
   constexpr std::string_view kNames[] = {"process", "type", "f", "value"};
   fields.Clear();
   const uint32_t map = fields.Begin(Kind::kMap, offset);
@@ -148,10 +149,7 @@ absl::Status AddColumns(const Source& source, const Data& columns, size_t offset
     fields.Add(Kind::kText, offset, free_text.substr(free_text.starts_with(':') ? 1 : 0));
   }
   fields.End(map, 0);
-  Event event;
-  if (absl::Status status = ParseEvent(source, fields, map, &event); !status.ok()) return status;
-  event.has_error = has_error;
-  return taker.Add(fields, event);
+  return AddEvent(source, fields, finder, taker, has_error);
 }
 
 }  // namespace
@@ -171,6 +169,8 @@ std::optional<Format> JepsenLinesOf(std::string_view text) {
 }
 
 absl::Status ReadJepsenLog(const Source& source, size_t begin, EventTaker& taker) {
+  const ReadOptions none;
+  FieldFinder finder(none, Layout::kEvents);
   const std::string_view text = source.text();
   Data columns;
   Data fields;
@@ -189,7 +189,7 @@ absl::Status ReadJepsenLog(const Source& source, size_t begin, EventTaker& taker
     if (first.has_value()) {
       has_logged_operation = *first != 0;
       if (absl::Status s = ReadColumns(source, at + *first, end, columns, &free_text); !s.ok()) return s;
-      if (absl::Status s = AddColumns(source, columns, at, free_text, fields, taker); !s.ok()) return s;
+      if (absl::Status s = AddColumns(source, columns, at, free_text, fields, finder, taker); !s.ok()) return s;
       may_continue = !free_text.empty();
     } else if (line.find_first_not_of(" \t\r") != std::string_view::npos) {
       may_continue = may_continue || IsLogLine(line);

@@ -1,6 +1,7 @@
 #include "spec/linearizability/format/map_formats.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
@@ -8,34 +9,17 @@
 #include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/edn.h"
 #include "spec/linearizability/format/event.h"
+#include "spec/linearizability/format/fields.h"
 #include "spec/linearizability/format/ignored_input.h"
-#include "spec/linearizability/format/interval_record.h"
+#include "spec/linearizability/format/jepsen_log.h"
 #include "spec/linearizability/format/json.h"
+#include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/record_list.h"
 
 namespace lockstep::linearizability::format {
 namespace {
 
-absl::Status AddMap(const Source& source, const Data& data, EventTaker& taker, const ReadOptions& options) {
-  if (data[0].kind == Datum::Kind::kMap && FieldOf(data, 0, "lockstep") != Event::kAbsent) {
-    return taker.AddHeader(data, 0);
-  }
-  Event event;
-  absl::Status status = ParseEvent(source, data, 0, options, &event);
-  const bool has_type = status.ok();
-  if (has_type) status = taker.Add(data, event);
-  if (status.ok() || event.unknown_fields.empty()) return status;
-  if (!has_type) return WithRecordHint(status, source, options, data);
-  return WithMapHint(status, data,
-                     {{"client", FieldOf(data, 0, "process")}, {"op", FieldOf(data, 0, "f")}, {"key", event.key},
-                      {event.type == Event::Type::kInvoke ? "input" : "output", event.value}});
-}
-
-// Returns true if data[index] is an array that begins with a record or an event.
-bool HoldsOperations(const Data& data, uint32_t index, const ReadOptions& options) {
-  if (data[index].kind != Datum::Kind::kVector || data[index].integer == 0) return false;
-  return data[index + 1].kind == Datum::Kind::kMap &&
-         (LooksLikeIntervalRecord(data, index + 1, options) || LooksLikeInvocation(data, index + 1, options));
-}
+using Take = std::function<absl::Status(const Data&)>;
 
 template <typename Scanner>
 absl::Status ReadNext(const Source& source, Scanner& scanner, Data& data) {
@@ -43,10 +27,8 @@ absl::Status ReadNext(const Source& source, Scanner& scanner, Data& data) {
   return scanner.Read(data) ? absl::OkStatus() : source.Expected(scanner.error().offset, scanner.error().expected);
 }
 
-}  // namespace
-
-absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options) {
-  EdnScanner scanner(source.text(), begin);
+absl::Status ReadEdnObjects(const Source& source, const Take& take) {
+  EdnScanner scanner(source.text(), source.begin());
   scanner.SkipBlanks();
   scanner.SkipTag();
   char close = '\0';
@@ -66,79 +48,229 @@ absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker
     }
     if (close != '\0' && scanner.Peek() == close) break;
     if (absl::Status status = ReadNext(source, scanner, data); !status.ok()) return status;
-    if (absl::Status status = AddMap(source, data, taker, options); !status.ok()) return status;
+    if (absl::Status status = take(data); !status.ok()) return status;
   }
   scanner.Advance();
   scanner.SkipBlanks();
   return scanner.AtEnd() ? absl::OkStatus() : source.Expected(scanner.offset(), "nothing behind the history");
 }
 
-absl::Status ReadJsonEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options) {
-  return ReadJsonRecords(source, begin, options, taker,
-                         [&](const Data& data) { return AddMap(source, data, taker, options); });
+bool IsListOfObjects(const Data& data, uint32_t index) {
+  return data[index].kind == Datum::Kind::kVector && data[index].integer != 0 &&
+         data[index + 1].kind == Datum::Kind::kMap;
 }
 
-uint32_t WrappedRecords(const Data& data, const ReadOptions& options) {
-  if (LooksLikeInvocation(data, 0, options)) return Event::kAbsent;
-  Fields fields(data, 0, options.map, options.ignored_fields);
-  const uint32_t named = fields.Take("records", {0}, {"operations", "history", "ops", "records", "events"});
-  const bool is_array = named != Event::kAbsent && data[named].kind == Datum::Kind::kVector;
-  if (fields.IsMapped("records")) return is_array ? named : Event::kAbsent;
-  if (is_array && HoldsOperations(data, named, options)) return named;
-  if (FieldOf(data, 0, "process") != Event::kAbsent) return Event::kAbsent;
-  for (const auto& [path, value] : FieldPaths(data, 0)) {
-    if (HoldsOperations(data, value, options)) return value;
-  }
-  return is_array && !LooksLikeIntervalRecord(data, 0, options) ? named : Event::kAbsent;
-}
+// Wrapper looks into an object that only wraps the records or the events, as {"operations": [...]} does.
+class Wrapper {
+ public:
+  Wrapper(const Source& source, Syntax syntax, const ReadOptions& options)
+      : source_(source), syntax_(syntax), options_(options), finder_(options, Layout::kPairs) {}
 
-absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptions& options, EventTaker& taker,
-                             const std::function<absl::Status(const Data&)>& take) {
-  if (const std::optional<CsvTable> table = CsvTable::At(source, begin)) return table->ReadRows(taker, take);
-  bool may_wrap = true;
-  Data record;
-  const auto unwrap = [&](const Data& data) {
-    const uint32_t records = may_wrap ? WrappedRecords(data, options) : Event::kAbsent;
-    may_wrap = records != Event::kAbsent;
-    if (!may_wrap && std::ranges::count(options.map.paths, "records", &FieldMap::Entries::value_type::first) != 0) {
-      return source.ErrorAt(data[0].offset,
-                            "this object has no array at the path of --map records=; correct or remove it");
-    }
-    if (!may_wrap) return take(data);
+  // Hands the objects that data[0] wraps to `take`, or else data[0] itself.
+  absl::Status Unwrap(const Data& data, EventTaker& taker, const Take& take) {
+    const uint32_t list = may_wrap_ && data[0].kind == Datum::Kind::kMap ? ListIn(data) : Event::kAbsent;
+    may_wrap_ = list != Event::kAbsent;
+    if (!may_wrap_ && options_.map.Has(Role::kRecords))
+      return source_.ErrorAt(data[0].offset,
+                             "this object has no array at the path of --map records=; correct or remove it");
+    if (!may_wrap_) return take(data);
     taker.BeginPart();
-    for (std::vector<uint32_t> objects = {0}; !objects.empty();) {
-      const uint32_t object = objects.back();
-      objects.pop_back();
-      for (uint32_t key = object + 1; key < data[object].next; key = data[key + 1].next) {
-        const std::string name(data[key].text);
-        const bool is_ignored = IsIgnoredField(options, "", name);
-        if (data[key + 1].kind == Datum::Kind::kMap && !is_ignored) objects.push_back(key + 1);
-        if (key < records && records < data[key + 1].next) continue;
-        const bool is_initial = Normalized(name).starts_with("init") && data[key + 1].kind != Datum::Kind::kNil;
-        if (!is_ignored && HoldsOperations(data, key + 1, options)) {
-          return source.ErrorAt(data[key].offset, "the field " + Quoted(name) +
-                                                      " may be part of the history; put all records of the run in one "
-                                                      "list, or each list in a file and pass --join");
-        }
-        if (!is_ignored && (is_initial || Normalized(name) == "key")) {
-          return source.ErrorAt(data[key].offset,
-                                "the field " + Quoted(name) + " may be part of the history; " +
-                                    (is_initial ? "give its value with --initial, and" : "move it into the records, or") +
-                                    " pass --ignore-field=" + name);
-        }
-        if (object == 0) taker.Ignore("field " + Quoted(name) + " beside the records");
-      }
-    }
-    for (const uint32_t child : data.ChildrenOf(records)) {
+    if (absl::Status status = CheckOthers(data, list, taker); !status.ok()) return status;
+    Data object;
+    for (const uint32_t child : data.ChildrenOf(list)) {
       if (data[child].kind != Datum::Kind::kMap)
-        return source.Expected(data[child].offset, "a record, an object {...}");
-      JsonScanner scanner(source.text(), data[child].offset);
-      if (absl::Status status = ReadNext(source, scanner, record); !status.ok()) return status;
-      if (absl::Status status = take(record); !status.ok()) return status;
+        return source_.Expected(data[child].offset, "a record, an object {...}");
+      object.Clear();
+      for (uint32_t i = child; i < data[child].next; ++i) object.AddShifted(data[i], 0 - child);
+      if (absl::Status status = take(object); !status.ok()) return status;
     }
     return absl::OkStatus();
+  }
+
+ private:
+  // Returns the path and the value of each field of data[0] and of the objects in it, the outer ones first.
+  std::vector<std::pair<std::string, uint32_t>> PathsIn(const Data& data) const {
+    std::vector<std::pair<std::string, uint32_t>> paths = {{"", 0}};
+    for (size_t i = 0; i < paths.size(); ++i) {
+      const auto [path, object] = paths[i];
+      if (data[object].kind != Datum::Kind::kMap || (i != 0 && IsIgnoredField(options_, "", data[object - 1].text)))
+        continue;
+      for (uint32_t key = object + 1; key < data[object].next; key = data[data[key].next].next)
+        paths.emplace_back((i == 0 ? "" : path + ".") + Spelling(data[key]), data[key].next);
+    }
+    paths.erase(paths.begin());
+    return paths;
+  }
+
+  bool HasRole(const Data& data, uint32_t object, std::initializer_list<Role> roles) {
+    const Fields& fields = finder_.Find(data, object);
+    return std::ranges::any_of(roles, [&](Role role) { return fields.Find(role) != nullptr; });
+  }
+  bool HoldsOperations(const Data& data, uint32_t list) {
+    return IsListOfObjects(data, list) && HasRole(data, list + 1, {Role::kOp, Role::kCall});
+  }
+
+  bool IsOnlyObject(const Data& data) const {
+    const auto ends_file = [&](auto scanner) {
+      Data again;
+      return scanner.Read(again) && SkipJsonComments(source_.text(), scanner.offset()) == source_.text().size();
+    };
+    return syntax_ == Syntax::kEdn ? ends_file(EdnScanner(source_.text(), data[0].offset))
+                                   : ends_file(JsonScanner(source_.text(), data[0].offset));
+  }
+
+  uint32_t ListIn(const Data& data) {
+    const auto paths = PathsIn(data);
+    if (const auto entry = std::ranges::find(options_.map.paths, Role::kRecords, &FieldMap::Path::role);
+        entry != options_.map.paths.end()) {
+      for (const auto& [path, value] : paths) {
+        if (Normalized(path) == Normalized(entry->path) && data[value].kind == Datum::Kind::kVector) return value;
+      }
+      return Event::kAbsent;
+    }
+    if (HasRole(data, 0, {Role::kOp})) return Event::kAbsent;
+    uint32_t longest = Event::kAbsent;
+    for (const auto& [path, value] : paths) {
+      const bool is_named = IsOneOf(Normalized(path), {"operations", "history", "ops", "records", "events"});
+      if (is_named &&
+          (HoldsOperations(data, value) || (data[value].kind == Datum::Kind::kVector && data[value].integer == 0)))
+        return value;
+      if (IsListOfObjects(data, value) && (longest == Event::kAbsent || data[value].integer > data[longest].integer))
+        longest = value;
+    }
+    // An operation may have a list too, such as that of its attempts.
+    return longest != Event::kAbsent && (IsOnlyObject(data) || HasRole(data, longest + 1, {Role::kOp}))
+               ? longest
+               : Event::kAbsent;
+  }
+
+  absl::Status CheckOthers(const Data& data, uint32_t list, EventTaker& taker) {
+    for (const auto& [path, value] : PathsIn(data)) {
+      if (value <= list && list < data[value].next) continue;
+      const std::string name = Spelling(data[value - 1]);
+      if (!path.contains('.')) taker.Ignore("field " + Quoted(name) + " beside the records");
+      if (IsIgnoredField(options_, "", name)) continue;
+      const std::string subject = "the field " + Quoted(name) + " may be part of the history; ";
+      const bool is_alike = IsListOfObjects(data, value) && IsListOfObjects(data, list) &&
+                            data[value + 1].integer != 0 &&
+                            FieldOf(data, list + 1, data[value + 2].text) != Event::kAbsent;
+      if (is_alike || HoldsOperations(data, value)) {
+        return source_.ErrorAt(
+            data[value - 1].offset,
+            subject + "put all records of the run in one list, or each list in a file and pass --join");
+      }
+      const bool is_initial = Normalized(name).starts_with("init") && data[value].kind != Datum::Kind::kNil;
+      if (!is_initial && Normalized(name) != "key") continue;
+      return source_.ErrorAt(data[value - 1].offset,
+                             subject +
+                                 (is_initial ? "give its value with --initial, and" : "move it into the records, or") +
+                                 " pass --ignore-field=" + name);
+    }
+    return absl::OkStatus();
+  }
+
+  const Source& source_;
+  const Syntax syntax_;
+  const ReadOptions& options_;
+  FieldFinder finder_;
+  bool may_wrap_ = true;
+};
+
+// Returns true if the map uses something that only records have.
+bool NeedsRecords(const FieldMap& map) {
+  const auto has = [&](Role role) { return map.Has(role); };
+  return std::ranges::any_of(std::array{Role::kPair, Role::kOld, Role::kNew, Role::kSuccess, Role::kSwapped,
+                                        Role::kFound, Role::kTimeout, Role::kDuration, Role::kSkip},
+                             has) ||
+         std::ranges::count(map.paths, Role::kClient, &FieldMap::Path::role) > 1 || !map.units.empty() ||
+         map.HasOutcome("skip") || map.HasOutcome("mismatch");
+}
+
+// Returns nullopt if the map skips the object.
+std::optional<Layout> LayoutOfFirst(const Data& data, const ReadOptions& options) {
+  const FieldMap& map = options.map;
+  if (data[0].kind != Datum::Kind::kMap || FieldOf(data, 0, "lockstep") != Event::kAbsent) return Layout::kEvents;
+  if (!map.Has(Role::kPair) && IsPorcupineEvent(data)) return Layout::kPorcupine;
+  FieldFinder as_record(options, Layout::kRecords), as_event(options, Layout::kEvents);
+  const Fields &record = as_record.Find(data, 0), &event = as_event.Find(data, 0);
+  if (record.is_skipped) return std::nullopt;
+  const Field* type = event.Find(Role::kPhase);
+  const bool has_type =
+      type != nullptr && type->column->documented.role == Role::kPhase &&
+      IsOneOf(Normalized(data[type->value].text), {"invoke", "call", "ok", "return", "fail", "info", "unknown"});
+  const auto invokes = [&](Role role) {
+    return event.Find(role) != nullptr && WordOf(event, *event.Find(role), map) == OutcomeWord::kInvoke;
   };
-  return ReadJsonObjects(source, begin, unwrap, &taker);
+  if (map.Has(Role::kPair) ||
+      (!has_type && (map.Has(Role::kPhase) || invokes(Role::kPhase) || invokes(Role::kOutcome))))
+    return Layout::kPairs;
+  const bool has_start = record.Find(Role::kCall) || (record.Find(Role::kReturn) && record.Find(Role::kDuration));
+  if (!has_type && !has_start) {
+    FieldFinder as_half(options, Layout::kPairs);
+    const Fields& half = as_half.Find(data, 0);
+    const Field* phase = half.Find(Role::kPhase);
+    if (phase != nullptr && WordOf(half, *phase, map) == OutcomeWord::kInvoke) return Layout::kPairs;
+  }
+  if (!has_type || (has_start && !invokes(Role::kPhase))) return Layout::kRecords;
+  return NeedsRecords(map) ? Layout::kPairs : Layout::kEvents;
+}
+
+}  // namespace
+
+std::optional<size_t> JsonBegin(std::string_view text, size_t begin) {
+  // EDN's tags and sets begin with # too.
+  if (const std::string_view line = text.substr(begin, text.find('\n', begin) - begin);
+      line.starts_with('#') && !line.starts_with("# ") && line.find_first_of("{[(") != std::string_view::npos)
+    return std::nullopt;
+  const auto is = [&](size_t at, char c) { return at < text.size() && text[at] == c; };
+  for (size_t at = SkipJsonComments(text, begin);;) {
+    const size_t inner = is(at, '[') ? SkipJsonComments(text, at + 1) : at;
+    if (is(inner, '{') && is(text.find_first_not_of(" \t\r\n", inner + 1), '"')) return at;
+    if (inner == at || !is(inner, ']')) return std::nullopt;
+    at = SkipJsonComments(text, inner + 1);
+  }
+}
+
+Syntax SyntaxOf(const Source& source) {
+  // A row may begin with a date, as a line of a log does, so only the first line counts.
+  const std::string_view text = source.text().substr(source.begin());
+  if (CsvTable::At(source, source.begin()) && !JepsenLinesOf(text.substr(0, text.find('\n')))) return Syntax::kCsv;
+  const bool is_empty = source.text().find_first_not_of("[] \t\r\n", SkipJsonComments(source.text(), source.begin())) ==
+                        std::string_view::npos;
+  return is_empty || JsonBegin(source.text(), source.begin()) ? Syntax::kJson : Syntax::kEdn;
+}
+
+absl::Status ReadObjects(const Source& source, Syntax syntax, const ReadOptions& options, EventTaker& taker,
+                         const Take& take) {
+  if (syntax == Syntax::kCsv) return CsvTable::At(source, source.begin())->ReadRows(taker, take);
+  Wrapper wrapper(source, syntax, options);
+  const auto unwrap = [&](const Data& data) { return wrapper.Unwrap(data, taker, take); };
+  return syntax == Syntax::kEdn ? ReadEdnObjects(source, unwrap)
+                                : ReadJsonObjects(source, source.begin(), unwrap, &taker);
+}
+
+Layout LayoutOf(const Source& source, const ReadOptions& options) {
+  std::optional<Layout> layout;
+  EventTaker none;
+  for (const Source& part : source.Parts()) {
+    // The reader will report any error.
+    ReadObjects(part, SyntaxOf(part), options, none, [&](const Data& data) {
+      layout = LayoutOfFirst(data, options);
+      return layout ? absl::CancelledError() : absl::OkStatus();
+    }).IgnoreError();
+    if (layout) break;
+  }
+  if (!options.format) return layout.value_or(Layout::kEvents);
+  if (options.format != Format::kIntervals) return Layout::kEvents;
+  return layout == Layout::kEvents ? Layout::kPairs : layout.value_or(Layout::kRecords);
+}
+
+absl::Status ReadEventObjects(const Source& source, Syntax syntax, EventTaker& taker, const ReadOptions& options) {
+  FieldFinder finder(options, Layout::kEvents);
+  return ReadObjects(source, syntax, options, taker, [&](const Data& data) {
+    const bool is_header = data[0].kind == Datum::Kind::kMap && FieldOf(data, 0, "lockstep") != Event::kAbsent;
+    return is_header ? taker.AddHeader(data, 0) : AddEvent(source, data, finder, taker);
+  });
 }
 
 size_t SkipJsonComments(std::string_view text, size_t at) {

@@ -1,24 +1,28 @@
-// Reads the formats whose events are maps: EDN, Jepsen's JSON and our NDJSON.
+// Reads the objects of a file in EDN, JSON or CSV one by one, and finds what they are.
 //
-// Idea: a file is a vector or list of maps, or the maps one after the other; it is read map by map.
-// Contract: events go to the assembler in file order. Errors are InvalidArgument with their place.
-// Left to others: scanning (edn.h, json.h), events (event.h), meaning (assembler.h).
+// A file is a list of objects, the objects one after the other, an object that wraps such a list, or a table. Errors
+// are InvalidArgument with their place. fields.h finds the roles of an object's fields.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_MAP_FORMATS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_MAP_FORMATS_H_
 
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "absl/status/status.h"
 #include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/event.h"
+#include "spec/linearizability/format/field_names.h"
 #include "spec/linearizability/format/source.h"
 
 namespace lockstep::linearizability::format {
 
-// Reads from offset `begin` to the end: [{...} ...], ({...} ...) or {...} {...}, with or without tags.
-absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options = {});
+enum class Syntax : uint8_t { kEdn, kJson, kCsv };
+Syntax SyntaxOf(const Source& source);
+
+// Returns the offset at which JSON with an object begins behind comments and empty arrays, if it does.
+std::optional<size_t> JsonBegin(std::string_view text, size_t begin);
 
 // Returns the offset of the first character from `at` on that is neither blank nor in a comment after # or //.
 size_t SkipJsonComments(std::string_view text, size_t at);
@@ -28,17 +32,16 @@ size_t SkipJsonComments(std::string_view text, size_t at);
 absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take,
                              EventTaker* taker = nullptr);
 
-// Returns the index of the array of records or events if the object data[0] only wraps it, as {"operations": [...]}
-// does. Otherwise returns Event::kAbsent.
-uint32_t WrappedRecords(const Data& data, const ReadOptions& options);
+// Hands each object of one file to `take`, which may refuse it. Reports the parts of the file, and the input around the
+// objects, to `taker`.
+absl::Status ReadObjects(const Source& source, Syntax syntax, const ReadOptions& options, EventTaker& taker,
+                         const std::function<absl::Status(const Data&)>& take);
 
-// Works like ReadJsonObjects, but looks into an object that wraps the records, and reports its other fields to `taker`.
-// It also reads the rows of a CSV table.
-absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptions& options, EventTaker& taker,
-                             const std::function<absl::Status(const Data&)>& take);
+// Returns the layout of a file or of joined files, which the map and the first object decide.
+Layout LayoutOf(const Source& source, const ReadOptions& options);
 
-// Reads [{...}, ...] or {...} {...}. A first object with a field "lockstep" is a header.
-absl::Status ReadJsonEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options = {});
+// Reads the objects as events. An object with a field "lockstep" is a header.
+absl::Status ReadEventObjects(const Source& source, Syntax syntax, EventTaker& taker, const ReadOptions& options);
 
 }  // namespace lockstep::linearizability::format
 

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/assembler.h"
-#include "spec/linearizability/format/csv.h"
 #include "spec/linearizability/format/edn.h"
 #include "spec/linearizability/format/etcd_report.h"
 #include "spec/linearizability/format/event_time.h"
@@ -16,7 +15,7 @@
 #include "spec/linearizability/format/jepsen_log.h"
 #include "spec/linearizability/format/map_formats.h"
 #include "spec/linearizability/format/protobuf.h"
-#include "spec/linearizability/format/role_inference.h"
+#include "spec/linearizability/format/survey.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -29,18 +28,26 @@ size_t FirstCharacter(std::string_view text, size_t at) {
 }
 
 absl::StatusOr<HistoryFile> ReadAs(const Source& source, Format format, const ReadOptions& options) {
+  if (format == Format::kIntervals) {
+    if (absl::Status status = RefuseUnknowns(source, options); !status.ok()) return status;
+  }
   Assembler assembler(source, format, options);
   bool has_ties = false;
   HistoryFile notes;
   const absl::Status status = format == Format::kIntervals
-                                  ? ReadIntervals(source, source.begin(), assembler, options, &has_ties, &notes)
+                                  ? ReadIntervals(source, assembler, options, &has_ties, &notes)
                                   : ReadEvents(source, format, assembler, options);
+  // Events that have only the usual fields need no survey.
+  const bool has_events = format == Format::kEdn || format == Format::kJson || format == Format::kNdjson;
+  if (has_events && (!status.ok() || !assembler.is_plain())) {
+    const absl::Status unknowns = RefuseUnknowns(source, options);
+    if (IsRefusalOfUnknowns(unknowns) || (status.ok() && !unknowns.ok())) return unknowns;
+  }
   if (!status.ok()) return status;
   absl::StatusOr<HistoryFile> file = std::move(assembler).Finish();
   if (!file.ok()) return file;
   file->has_clients &= notes.has_clients;
   file->splits_clients |= notes.splits_clients;
-  file->table.insert(file->table.end(), notes.table.begin(), notes.table.end());
   file->assumed.insert(file->assumed.end(), notes.assumed.begin(), notes.assumed.end());
   file->doubts.insert(file->doubts.end(), notes.doubts.begin(), notes.doubts.end());
   if (has_ties && !options.ties) {
@@ -122,21 +129,6 @@ void SettleOrder(const ReadOptions& options, HistoryFile* file) {
   if (order == EventOrder::kTime) OrderByTime(file);
 }
 
-// Returns the offset at which JSON with an object begins behind comments and empty arrays, if it does.
-std::optional<size_t> JsonBegin(std::string_view text, size_t begin) {
-  // EDN's tags and sets begin with # too.
-  if (const std::string_view line = text.substr(begin, text.find('\n', begin) - begin);
-      line.starts_with('#') && !line.starts_with("# ") && line.find_first_of("{[(") != std::string_view::npos)
-    return std::nullopt;
-  const auto is = [&](size_t at, char c) { return at < text.size() && text[at] == c; };
-  for (size_t at = SkipJsonComments(text, begin);;) {
-    const size_t inner = is(at, '[') ? SkipJsonComments(text, at + 1) : at;
-    if (is(inner, '{') && is(FirstCharacter(text, inner + 1), '"')) return at;
-    if (inner == at || !is(inner, ']')) return std::nullopt;
-    at = SkipJsonComments(text, inner + 1);
-  }
-}
-
 bool IsEmptyPart(const Source& part) {
   const std::string_view text = part.text();
   return text.find_first_not_of("[] \t\r\n", SkipJsonComments(text, part.begin())) == std::string_view::npos;
@@ -146,9 +138,10 @@ absl::StatusOr<Format> FormatOfPart(const Source& source, const ReadOptions& opt
   const std::string_view text = source.text();
   const size_t begin = source.begin();
   if (IsProtobufHistory(text.substr(begin))) return Format::kProtobuf;
-  if (CsvTable::At(source, begin) && !JepsenLinesOf(text.substr(begin))) {
-    return IsInterval(source, begin, options) ? Format::kIntervals : Format::kNdjson;
-  }
+  const auto records_or = [&](Format events) {
+    return LayoutOf(source, options) == Layout::kEvents ? events : Format::kIntervals;
+  };
+  if (SyntaxOf(source) == Syntax::kCsv) return records_or(Format::kNdjson);
   const size_t first = JsonBegin(text, begin).value_or(FirstCharacter(text, begin));
   if (first >= text.size()) return Format::kEdn;
   const char opening = text[first];
@@ -162,13 +155,9 @@ absl::StatusOr<Format> FormatOfPart(const Source& source, const ReadOptions& opt
       (opening == '[' && is(second, '{') && is(third, '"') && IsEtcdRecord(source, second))) {
     return Format::kEtcdReport;
   }
-  if (opening == '{' && is(second, '"')) {
-    return IsInterval(source, first, options) ? Format::kIntervals : Format::kNdjson;
-  }
-  if (opening == '[' && is(second, '{') && is(third, '"')) {
-    return IsInterval(source, second, options) ? Format::kIntervals : Format::kJson;
-  }
-  if (opening == '{' || opening == '[' || opening == '(' || opening == '#') return Format::kEdn;
+  if (opening == '{' && is(second, '"')) return records_or(Format::kNdjson);
+  if (opening == '[' && is(second, '{') && is(third, '"')) return records_or(Format::kJson);
+  if (opening == '{' || opening == '[' || opening == '(' || opening == '#') return records_or(Format::kEdn);
   if (const std::optional<Format> lines = JepsenLinesOf(text.substr(first)); lines.has_value()) return *lines;
   return source.Expected(
       first,
@@ -179,66 +168,21 @@ absl::Status ReadPart(const Source& source, Format format, EventTaker& taker, co
   const size_t begin = source.begin();
   switch (format) {
     case Format::kEdn:
-      return ReadEdnEvents(source, begin, taker, options);
+      return ReadEventObjects(source, Syntax::kEdn, taker, options);
     case Format::kJson:
     case Format::kNdjson:
-      return ReadJsonEvents(source, begin, taker, options);
+      return ReadEventObjects(source, SyntaxOf(source) == Syntax::kCsv ? Syntax::kCsv : Syntax::kJson, taker, options);
     case Format::kJepsenLog:
     case Format::kJepsenText:
       return ReadJepsenLog(source, begin, taker);
     case Format::kIntervals:
-      return ReadIntervals(source, begin, taker, options);
+      return ReadIntervals(source, taker, options);
     case Format::kEtcdReport:
       return source.ErrorAt(begin, "this is a report of etcd's robustness tests, which has its own model");
     case Format::kProtobuf:
       return ReadProtobuf(source, taker);
   }
   return absl::InternalError("no such format");
-}
-
-// Reads the file with the roles that `options` and the usual names give.
-absl::StatusOr<HistoryFile> ReadByNames(const Source& source, const ReadOptions& options) {
-  absl::StatusOr<Format> format = options.format ? *options.format : DetectFormat(source, options);
-  if (!format.ok()) return format.status();
-  absl::StatusOr<HistoryFile> file = ReadAs(source, *format, options);
-  if (!options.independent && (!file.ok() || file->looks_independent)) {
-    // Only jepsen.independent asks for [key nil]: then every value is a pair. Where one is not, it was not meant so.
-    ReadOptions pairs = options;
-    pairs.independent = true;
-    absl::StatusOr<HistoryFile> as_pairs = ReadAs(source, *format, pairs);
-    if (as_pairs.ok() && as_pairs->looks_independent) {
-      file = std::move(as_pairs);
-      file->assumed.push_back(
-          "values are pairs [key value], as jepsen.independent writes them (some reads ask for [key nil])");
-    }
-  }
-  if (file.ok() && file->quotes_integers && options.value_types_differ == false && !options.unquotes_integers) {
-    ReadOptions merged = options;
-    merged.unquotes_integers = true;
-    return ReadByNames(source, merged);
-  }
-  if (file.ok() && file->nil_cell && options.value_types_differ == true && !options.nil_cell) {
-    ReadOptions distinct = options;
-    distinct.nil_cell = file->nil_cell;
-    return ReadByNames(source, distinct);
-  }
-  if (const std::optional<std::string> zero = file.ok() ? ZeroThatMeansNil(options, *file) : std::nullopt) {
-    ReadOptions with_nil = options;
-    with_nil.map.nil = zero;
-    file = ReadByNames(source, with_nil);
-    if (!file.ok()) return file;
-    file->assumed.push_back(*zero +
-                            " stands for an absent value (it is read, nobody writes it, and nil is never read)");
-    file->table.push_back({"nil", *zero});
-    return file;
-  }
-  if (file.ok()) {
-    SettleInitialValue(options, &*file);
-    AddStricterReadings(options, &*file);
-    DoubtQuotedIntegers(options, &*file);
-    SettleOrder(options, &*file);
-  }
-  return file;
 }
 
 }  // namespace
@@ -271,11 +215,47 @@ absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, 
 }
 
 absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions& options) {
-  ReadOptions by_names = options;
-  by_names.infers_roles = false;
-  absl::StatusOr<HistoryFile> file = ReadByNames(source, by_names);
-  if (!options.infers_roles) return file;
-  return WithInferredRoles(source, by_names, std::move(file));
+  absl::StatusOr<Format> format = options.format ? *options.format : DetectFormat(source, options);
+  if (!format.ok()) return format.status();
+  absl::StatusOr<HistoryFile> file = ReadAs(source, *format, options);
+  if (IsRefusalOfUnknowns(file.status())) return file;
+  if (!options.independent && (!file.ok() || file->looks_independent)) {
+    // Only jepsen.independent asks for [key nil]: then every value is a pair. Where one is not, it was not meant so.
+    ReadOptions pairs = options;
+    pairs.independent = true;
+    absl::StatusOr<HistoryFile> as_pairs = ReadAs(source, *format, pairs);
+    if (as_pairs.ok() && as_pairs->looks_independent) {
+      file = std::move(as_pairs);
+      file->assumed.push_back(
+          "values are pairs [key value], as jepsen.independent writes them (some reads ask for [key nil])");
+    }
+  }
+  if (file.ok() && file->quotes_integers && options.value_types_differ == false && !options.unquotes_integers) {
+    ReadOptions merged = options;
+    merged.unquotes_integers = true;
+    return ReadHistory(source, merged);
+  }
+  if (file.ok() && file->nil_cell && options.value_types_differ == true && !options.nil_cell) {
+    ReadOptions distinct = options;
+    distinct.nil_cell = file->nil_cell;
+    return ReadHistory(source, distinct);
+  }
+  if (const std::optional<std::string> zero = file.ok() ? ZeroThatMeansNil(options, *file) : std::nullopt) {
+    ReadOptions with_nil = options;
+    with_nil.map.nil = zero;
+    file = ReadHistory(source, with_nil);
+    if (!file.ok()) return file;
+    file->assumed.push_back(*zero +
+                            " stands for an absent value (it is read, nobody writes it, and nil is never read)");
+    return file;
+  }
+  if (file.ok()) {
+    SettleInitialValue(options, &*file);
+    AddStricterReadings(options, &*file);
+    DoubtQuotedIntegers(options, &*file);
+    SettleOrder(options, &*file);
+  }
+  return file;
 }
 
 absl::StatusOr<HistoryFile> ReadHistoryFile(const std::string& name, const ReadOptions& options) {

@@ -23,7 +23,7 @@ absl::StatusOr<Format> DetectFormat(const Source& source, const ReadOptions& opt
 absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, const ReadOptions& options = {});
 
 // The history in `source`. An empty text is an empty history of the format named in the options, else of EDN.
-// Errors: InvalidArgument `file:line:column: expected ..., found ...`.
+// Errors: InvalidArgument `file:line:column: expected ..., found ...`; that of RefuseUnknowns (survey.h).
 // Cost: about 0.3 s for a million operations of EDN.
 absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions& options = {});
 

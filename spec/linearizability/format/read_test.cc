@@ -11,7 +11,7 @@ namespace {
 std::string Words(const std::string& text, const ReadOptions& options = {}) {
   const Source source = Source::FromText("h", text);
   const auto file = ReadHistory(source, options);
-  if (!file.ok()) return std::string(file.status().message());
+  if (!file.ok()) return std::string(file.status().message().substr(0, file.status().message().find("\n#")));
   std::string words;
   for (OperationId id = 0; id < file->history.size(); ++id) {
     const Operation& op = file->history.operation(id);
@@ -198,8 +198,10 @@ TEST(ReadTest, FormatIsToldFromTheContent) {
   EXPECT_EQ(detected("; comment\n[]"), "edn");
   EXPECT_EQ(detected("({:type :ok})"), "edn");
   EXPECT_EQ(detected("#a.b{:type :ok}"), "edn");
-  EXPECT_EQ(detected("[ {\"type\": 1}]"), "json");
-  EXPECT_EQ(detected("\xEF\xBB\xBF{\"type\": 1}"), "ndjson");
+  EXPECT_EQ(detected("[ {\"type\": \"ok\"}]"), "json");
+  EXPECT_EQ(detected("\xEF\xBB\xBF{\"type\": \"ok\"}"), "ndjson");
+  EXPECT_EQ(detected("{:op :get :start 1}"), "intervals");
+  EXPECT_EQ(detected("start,op,value\n2026-01-05 10:00:00,get,1\n"), "intervals");
   EXPECT_EQ(detected("WARN  x - y\n"), "jepsen-log");
   EXPECT_EQ(detected(std::string("\n\x10lockstep-history", 18)), "protobuf");
   EXPECT_EQ(
@@ -219,18 +221,14 @@ TEST(ReadTest, MalformedHistories) {
        "h:1:37: expected an event, or ']' to close the '[' that opens the history, found the end of the file"},
       {"[] []", "h:1:4: expected nothing behind the history, found '[]'"},
       {"[1]", "h:1:2: expected an event, a map such as {:type :invoke ...}, found '1]'"},
-      {"{:f :read}",
-       "h:1:1: this event has no type; expected invoke, ok, fail or info, or a start time if it is the record of a "
-       "whole operation"},
-      {"{:type :maybe}", "h:1:8: expected a type: invoke, ok, fail or info, found ':maybe}'"},
+      {"{:f :read}", "h:1:1: expected when the operation began, as a number or an ISO 8601 time, found '{:f :read}'"},
+      {"{:type :invoke :f :read}{:f :read}", "h:1:25: this event has no type; expected invoke, ok, fail or info"},
+      {"{:type :invoke :f :read}{:type :lost}", "unknown outcome \"lost\""},
       {"{:type :invoke}", "h:1:1: this event has no f; expected a function such as read or write"},
       {"{:type :ok :f :read :process -1}",
        "h:1:30: expected a process: a number from 0 to 4294967294, or a name, found '-1}'"},
-      {"{:type :ok :f :read :time :x}", "h:1:27: expected a number as time, found ':x}'"},
-      {"\n{:type :invoke :f :jump}",
-       "h:2:1: unknown function jump; expected read, write, cas, append, delete, range, delete-range, txn, acquire, "
-       "release, renew, add, enqueue, dequeue, drain or transfer; translate it as in --map write=NAME, or define it "
-       "with --model=FILE"},
+      {"{:type :ok :f :read :time :x}", "unknown field \"time\""},
+      {"\n{:type :invoke :f :jump}", "unknown function \"jump\""},
       {"{:type :ok :f :read :process 4}",
        "h:1:1: process 4 completes an operation, but has none open; its invocation is missing"},
       {"{:type :invoke :f :read}{:type :ok :f :write}",

@@ -55,6 +55,7 @@ RecordContext RecordConventions::ContextOf(uint32_t function, uint32_t line) con
   RecordContext context{
       .line = line, .ok_is_general = ok_is_general_, .reads_nil_as_ok = reads_nil_as_ok_, .is_padded = is_padded_};
   const Function& of = functions_[function];
+  context.has_swapped_flags = (of.ever_true & kSwappedFlag) != 0;
   context.has_unused_result =
       !of.has_nonzero_result && (writes_have_results_ || (of.kind == OperationKind::kAdd && of.has_output_object));
   if (!options_.missing_flag.value_or(!IsClear(functions_[function])))

@@ -1,4 +1,4 @@
-// These parts of RecordParser find when an operation began and ended.
+#include "spec/linearizability/format/record_times.h"
 
 #include <algorithm>
 #include <cmath>
@@ -8,7 +8,7 @@
 
 #include "absl/time/time.h"
 #include "spec/linearizability/format/event_time.h"
-#include "spec/linearizability/format/record_parser.h"
+#include "spec/linearizability/format/interval_record.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -16,72 +16,112 @@ namespace {
 // Rounds away the error of adding fractions, so that 0.1 + 0.2 equals 0.3.
 long double Rounded(long double time) { return std::abs(time) < 9e9L ? std::round(time * 1e9L) / 1e9L : time; }
 
+// Returns the field with this role, unless it is nil or empty.
+const Field* GivenTime(const Fields& fields, Role role) {
+  const Field* field = fields.Find(role);
+  return field == nullptr || Spelling((*fields.data)[field->value]).empty() ? nullptr : field;
+}
+
+// Sets the times of `event`, and returns the exact one.
+std::optional<long double> TakeTime(const Fields& fields, const Field& field, const FieldMap& map, const Clocks& clocks,
+                                    Event* event) {
+  if (!SetTime(TimeDatum(*fields.data, field.value), event)) return std::nullopt;
+  if (!clocks.mixes_units || IsInfiniteTime(event->instant->value)) return event->instant->value;
+  event->instant = {std::round(event->instant->value * UnitOf(fields, field, map))};
+  event->time = static_cast<int64_t>(std::clamp(event->instant->value, -1.0L, 9e18L));
+  event->time_has_fraction = false;
+  return event->instant->value;
+}
+
+// Returns the duration in the unit of the record's other time.
+std::optional<long double> LengthOf(const Fields& fields, const Field& duration, const Field& time, const FieldMap& map,
+                                    const Clocks& clocks) {
+  const Datum datum = TimeDatum(*fields.data, duration.value);
+  std::optional<Instant> length = ParseInstant(datum);
+  if (absl::Duration text; !length && absl::ParseDuration(std::string(datum.text), &text))
+    length = {static_cast<long double>(absl::ToInt64Nanoseconds(text))};
+  if (!length || length->form != Instant::kNumber) return std::nullopt;
+  const double unit = clocks.mixes_units ? 1 : UnitOf(fields, time, map);
+  const long double scale = map.scale.value_or(UnitOf(fields, duration, map) / unit);
+  return scale < 1 ? length->value / std::round(1e6L / scale) * 1e6L : length->value * scale;
+}
+
+// Shows `time`, which was computed from a duration, as the time of `event`.
+void ShowTime(long double time, Event* event) {
+  const long double per_unit = event->instant->form != Instant::kNumber ? 1e-3L : event->time_has_fraction ? 1e6L : 1;
+  if (event->time >= 0) event->time = static_cast<int64_t>(std::clamp(time * per_unit, 0.0L, 9e18L));
+}
+
 }  // namespace
+
+double MappedUnit(const Column& column, const FieldMap& map) {
+  for (const FieldMap::Meaning& unit : map.units) {
+    if (Normalized(unit.field) == Normalized(column.path)) return NanosecondsOf(unit.text);
+  }
+  return 0;
+}
+
+double UnitOf(const Fields& fields, const Field& field, const FieldMap& map) {
+  const Datum& datum = (*fields.data)[field.value];
+  // A date, a text such as "1.5ms" and an object with seconds and nanoseconds are all read as nanoseconds.
+  const bool is_number =
+      datum.kind != Datum::Kind::kMap &&
+      (datum.kind != Datum::Kind::kText || datum.text.find_first_not_of("0123456789.-+eE") == std::string_view::npos);
+  if (!is_number) return 1;
+  const double unit = MappedUnit(*field.column, map);
+  return unit != 0 ? unit : UnitInName(field.column->name);
+}
+
+void Clocks::Add(const Fields& fields, const FieldMap& map) {
+  for (const Role role : {Role::kCall, Role::kReturn, Role::kTime}) {
+    const Field* field = GivenTime(fields, role);
+    if (field == nullptr) continue;
+    (role == Role::kReturn ? has_ends : has_starts) = true;
+    const double own = UnitOf(fields, *field, map);
+    if (unit == 0) unit = own;
+    mixes_units = mixes_units || (own != 0 && own != unit);
+  }
+}
 
 bool IsInfiniteTime(long double time) {
   return time >= INT64_MAX / 2 || time == INT32_MAX || time == UINT32_MAX || time == (int64_t{1} << 53) - 1;
 }
 
-absl::Status RecordParser::ParseTimes(IntervalRecord* record) {
-  Event& completion = record->completion;
-  record->has_end = end_ != kAbsent;
-  if (begin_ == kAbsent || !SetTime(TimeDatum(data_, begin_), &record->invocation)) {
-    return source_.Expected(data_[begin_ == kAbsent ? 0 : begin_].offset,
-                            "when the operation began, as a number or an ISO 8601 time");
+absl::Status ParseRecordTimes(const Source& source, const Fields& fields, const FieldMap& map, const Clocks& clocks,
+                              IntervalRecord* record) {
+  const Data& data = *fields.data;
+  const Field *start = GivenTime(fields, Role::kCall), *end = GivenTime(fields, Role::kReturn);
+  const Field* duration = clocks.has_starts && clocks.has_ends ? nullptr : GivenTime(fields, Role::kDuration);
+  const bool counts_back = start == nullptr && duration != nullptr;
+  const Field* first = counts_back ? end : start;
+  const std::optional<long double> begin =
+      first == nullptr ? std::nullopt : TakeTime(fields, *first, map, clocks, &record->invocation);
+  if (!begin) {
+    return source.Expected(data[first == nullptr ? 0 : first->value].offset,
+                           "when the operation began, as a number or an ISO 8601 time");
   }
-  SetTime(TimeDatum(data_, begin_), &completion);
-  record->begin = record->end = completion.instant->value;
-  if (end_ == kAbsent && !IsNull(duration_)) {
-    if (absl::Status status = ParseDuration(record); !status.ok()) return status;
-  }
-  if (context_.scale) record->begin = record->end = Rounded(record->begin);
-  std::optional<Instant> end = IsNull(end_) ? std::nullopt : ParseInstant(TimeDatum(data_, end_));
-  if (!IsNull(end_) && !end)
-    return source_.Expected(data_[end_].offset, "when the operation ended, as a number or an ISO 8601 time");
-  if (context_.scale && record->duration && record->duration->duration >= 0) {
-    const long double duration = record->duration->duration, scale = *context_.scale;
-    const long double length = scale < 1 ? duration / std::round(1e6L / scale) * 1e6L : duration * scale;
-    end = Instant{counts_back_ ? record->begin : Rounded(record->begin + length)};
-    if (counts_back_) record->begin = Rounded(record->begin - length);
+  record->begin = record->end = *begin;
+  std::optional<long double> last = TakeTime(fields, end == nullptr ? *first : *end, map, clocks, &record->completion);
+  if (!last)
+    return source.Expected(data[end->value].offset, "when the operation ended, as a number or an ISO 8601 time");
+  if (duration != nullptr) {
+    const std::optional<long double> length = LengthOf(fields, *duration, *first, map, clocks);
+    if (!length)
+      return source.Expected(data[duration->value].offset, "a duration: a number, or a text such as \"1.5ms\"");
+    if (*length < 0 && counts_back) return source.ErrorAt(data[duration->value].offset, "this duration is negative");
+    record->begin = record->end = Rounded(counts_back ? *begin - *length : *begin);
+    last = *length < 0 ? std::nullopt : std::optional(Rounded(counts_back ? *begin : *begin + *length));
+    if (last) ShowTime(counts_back ? record->begin : *last, counts_back ? &record->invocation : &record->completion);
   }
   // Programs write an end time of 0 or -1 for an operation that never returned.
-  if (!end || (end->value < record->begin && end->value <= 0)) {
-    completion.type = Event::Type::kInfo;
-    has_ended_ = false;
-    if (IsSet(output_)) Report("output of an operation that has no end time");
+  if ((end == nullptr && duration == nullptr) || !last || (*last < record->begin && *last <= 0)) {
+    record->completion.type = Event::Type::kInfo;
+    TakeTime(fields, *first, map, clocks, &record->completion);
     return absl::OkStatus();
   }
-  if (end->value < record->begin) return source_.ErrorAt(data_[end_].offset, "this operation ends before it begins");
-  record->end = end->value;
-  if (IsInfiniteTime(record->end)) return absl::OkStatus();
-  if (end_ != kAbsent) {
-    SetTime(TimeDatum(data_, end_), &completion);
-  } else if (completion.time >= 0) {
-    const long double per_unit = completion.instant->form != Instant::kNumber ? 1e-3L
-                                 : completion.time_has_fraction               ? 1e6L
-                                                                              : 1;
-    if (counts_back_) record->invocation.time = static_cast<int64_t>(std::clamp(record->begin * per_unit, 0.0L, 9e18L));
-    completion.time = static_cast<int64_t>(std::min(record->end * per_unit, 9e18L));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status RecordParser::ParseDuration(IntervalRecord* record) const {
-  const bool is_date = record->invocation.instant->form != Instant::kNumber;
-  const auto unit = [&](uint32_t time) { return IsObject(time) ? 1 : UnitInName(NameOf(time)); };
-  Durations::Sample sample{counts_back_ ? -record->begin : record->begin, 0, is_date ? 1 : unit(begin_),
-                           unit(duration_), is_date};
-  absl::Duration text;
-  if (const std::optional<Instant> number = ParseInstant(TimeDatum(data_, duration_));
-      number && number->form == Instant::kNumber) {
-    sample.duration = number->value;
-  } else if (absl::ParseDuration(std::string(data_[duration_].text), &text)) {
-    sample.duration = static_cast<long double>(absl::ToInt64Nanoseconds(text));
-    sample.duration_unit = 1;
-  } else if (context_.scale) {
-    return source_.Expected(data_[duration_].offset, "a duration: a number, or a text such as \"1.5ms\"");
-  }
-  record->duration = sample;
+  if (*last < record->begin) return source.ErrorAt(data[end->value].offset, "this operation ends before it begins");
+  record->end = *last;
+  if (IsInfiniteTime(*last)) TakeTime(fields, *first, map, clocks, &record->completion);
   return absl::OkStatus();
 }
 

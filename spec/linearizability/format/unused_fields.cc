@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/ignored_input.h"
-#include "spec/linearizability/format/reading_table.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -27,15 +26,18 @@ std::string Advice(const UnusedField& field) {
       break;
   }
   return absl::StrCat("the field ", Quoted(name), " does not fit the rest of this ", function,
-                      "; pass --map outcome=", name, " or output=", name);
+                      "; give it its role with --map");
 }
 
 }  // namespace
 
 bool IsIgnoredField(const ReadOptions& options, std::string_view function, std::string_view name) {
-  return std::ranges::any_of(options.ignored_fields, [&](const std::string& ignored) {
+  const auto names_it = [&](const std::string& ignored) {
     return ignored == name || ignored == absl::StrCat(std::string(function), ".", std::string(name));
-  });
+  };
+  return std::ranges::any_of(options.ignored_fields, names_it) ||
+         std::ranges::any_of(options.map.paths,
+                             [&](const auto& entry) { return entry.role == Role::kIgnore && names_it(entry.path); });
 }
 
 void UnusedFields::Add(const UnusedField& field, uint32_t line) {

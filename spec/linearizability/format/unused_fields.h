@@ -1,5 +1,4 @@
 // UnusedFields collects the input whose role is known, but which the check cannot use. Each kind becomes a caveat.
-// field_roles.h handles the fields whose role is not known.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_UNUSED_FIELDS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_UNUSED_FIELDS_H_
 
@@ -26,7 +25,7 @@ struct UnusedField {
   std::string_view name;
 };
 
-// Returns true if --ignore-field names the field, as NAME or as FUNCTION.NAME.
+// Returns true if --ignore-field or the map ignores the field, as NAME or as FUNCTION.NAME.
 bool IsIgnoredField(const ReadOptions& options, std::string_view function, std::string_view name);
 
 class UnusedFields {

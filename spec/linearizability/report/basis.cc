@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/access.h"
 #include "spec/linearizability/model.h"
@@ -72,21 +71,6 @@ bool NoReadCouldFail(const History& history, const Semantics& semantics) {
     users[op.key] += shows_change;
   }
   return has_results;
-}
-
-size_t CountUnwrittenResults(const History& history, const Semantics& semantics) {
-  absl::flat_hash_set<std::pair<Key, Value>> written;
-  std::vector<std::pair<Key, Value>> found;
-  for (OperationId id = 0; id < history.size(); ++id) {
-    const Operation& op = history.operation(id);
-    const std::optional<Access> access =
-        RegisterLike(semantics.model, op.kind) ? AccessOf(semantics, op, id) : std::nullopt;
-    if (access && access->writes) written.emplace(op.key, access->set);
-    if (access && !access->optional && access->guard == Access::Guard::kEqual &&
-        access->expect != InitialOf(semantics, op.key))
-      found.emplace_back(op.key, access->expect);
-  }
-  return std::ranges::count_if(found, [&](const auto& one) { return !written.contains(one); });
 }
 
 std::string InWords(const Basis& basis) {

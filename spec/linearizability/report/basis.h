@@ -34,9 +34,6 @@ std::string WhyVacuous(const Basis& basis);
 // changed its key. It is false for a history without results.
 bool NoReadCouldFail(const History& history, const Semantics& semantics);
 
-// Returns the number of results that no operation wrote to their register. A reading of a file with many fits badly.
-size_t CountUnwrittenResults(const History& history, const Semantics& semantics);
-
 // Returns a summary such as "rests on 2 successful operations and 1 result; 1 failed, 3 of unknown outcome".
 std::string InWords(const Basis& basis);
 
