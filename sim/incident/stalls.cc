@@ -34,11 +34,14 @@ std::vector<Stalls::Interval> Stalls::Take(const Happened& happened, int64_t las
   lapse.ends_with_timer |= std::holds_alternative<input::ElectionTimeout>(input);
   const bool follows_stall =
       stalled_micros != 0 && !runtime::Episode(stalled_micros).IsOverAt(lapse.interval.first, unit);
-  // No timer of a running voter is as long as this.
-  if (follows_stall && lapse.ends_with_timer && now - lapse.interval.first > 9 * event.election_timeout_micros / 4)
-    return {std::exchange(lapse_, std::nullopt)->interval};
-  const bool is_coincidence = lapse.had_open_work && lapse.ends_with_work &&
-                              (lapse.ends_with_message || lapse.ends_with_timer || follows_stall);
+  // A voter's election timer ends within two timeouts, unless its driver extends it for slow disks or links. So a
+  // longer lapse is strong evidence, but no proof.
+  const bool has_missed_timer =
+      happened.state.configuration().IsVoter(happened.state.id) &&
+      now - lapse.interval.first > 2 * event.election_timeout_micros + runtime::Baseline::Floor(unit);
+  const bool is_coincidence = (has_missed_timer && (lapse.ends_with_message || follows_stall)) ||
+                              (lapse.had_open_work && lapse.ends_with_work &&
+                               (lapse.ends_with_message || lapse.ends_with_timer || follows_stall));
   // The lapses of a member that is cut off end with nothing but its timer.
   if ((is_coincidence || lapse.ends_with_message) && !std::exchange(lapse.is_listed, true)) {
     if (runtime::Episode(series_until_micros_).IsOverAt(lapse.interval.first, unit) ||
