@@ -1,5 +1,7 @@
 #include "runtime/recording/log_notes.h"
 
+#include <algorithm>
+#include <functional>
 #include <ranges>
 #include <utility>
 
@@ -26,7 +28,8 @@ void LogNotes::Add(Line line) {
   }
   const std::string kind = KindOf(line.note);
   const bool has_room = held_.size() < kHeldMax && (counts_.size() < kKindsMax || counts_.contains(kind));
-  if (has_room && counts_[kind]++ < kNotesPerKind) return held_.push_back(std::move(line));
+  const bool is_flood = std::ranges::fold_left(counts_ | std::views::values, size_t{0}, std::plus()) >= kFloodLines;
+  if (has_room && (counts_[kind]++ < kNotesPerKind || !is_flood)) return held_.push_back(std::move(line));
   ++left_out_;
 }
 

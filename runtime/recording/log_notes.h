@@ -1,7 +1,7 @@
 // LogNotes selects the warnings and errors that a recording keeps, and holds them until it can be written.
 //
-// A flood must neither push older events out of the ring nor hide another kind of trouble. So each kind of line gets a
-// few notes in each period, and one more note counts the rest.
+// A flood must neither push older events out of the ring nor hide another kind of trouble. So in a flood, each kind of
+// line gets a few notes in each period, and one more note counts the rest.
 #ifndef LOCKSTEP_RUNTIME_RECORDING_LOG_NOTES_H_
 #define LOCKSTEP_RUNTIME_RECORDING_LOG_NOTES_H_
 
@@ -18,6 +18,8 @@ namespace lockstep::runtime {
 class LogNotes {
  public:
   static constexpr int64_t kPeriodMicros = 10'000'000;
+  // An ordinary incident logs fewer lines than this in a period, and all are kept.
+  static constexpr size_t kFloodLines = 32;
   // Lines are of one kind if their messages begin alike, apart from digits.
   static constexpr size_t kKindsMax = 32;
   static constexpr size_t kNotesPerKind = 4;

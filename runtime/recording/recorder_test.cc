@@ -212,10 +212,10 @@ TEST_F(RecorderTest, AFloodOfWarningsTakesLittleRoomAndHidesNoOtherKind) {
   for (int i = 0; i < 10'000; ++i) recorder_->Log({false, "client " + std::to_string(i) + " is slow"});
   recorder_->Log({true, "the disk smokes"});
   End();
-  EXPECT_LT(DiskBytes(), 2'000u);
+  EXPECT_LT(DiskBytes(), 4'000u);
   const std::string bytes = disk_.Content(disk_.Paths().back());
   EXPECT_TRUE(bytes.contains("logs an error: the disk smokes"));
-  EXPECT_TRUE(bytes.contains(LogNote::ForLeftOut(10'000 - LogNotes::kNotesPerKind).ToText()));
+  EXPECT_TRUE(bytes.contains(LogNote::ForLeftOut(10'000 - LogNotes::kFloodLines).ToText()));
 }
 
 TEST_F(RecorderTest, AnErrorThatIsLoggedDuringASuspensionIsRecordedAfterIt) {

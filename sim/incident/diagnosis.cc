@@ -92,6 +92,10 @@ void Diagnosis::TakeNote(const traces::proto::Note& note, View& view) {
   if (note.kind() == traces::proto::NOTE_KIND_RECORDING_LOST && view.recorded_micros != 0) {
     if (absl::StrContains(note.words(), "space left") || absl::StrContains(note.words(), "Input/output error")) {
       Observe(TroubleKind::kDiskError, id_, view.recorded_micros, kNoNode, note.words());
+      // The recorder tries again only after growing pauses.
+      constexpr const char* kUpperBound = "; it may have worked sooner, in a gap of the recording";
+      std::string& detail = open_.at({TroubleKind::kDiskError, id_, kNoNode}).detail;
+      if (!absl::StrContains(detail, kUpperBound)) detail += kUpperBound;
     } else {
       ObserveOnce(TroubleKind::kError, view.recorded_micros, now_, note.words());
     }

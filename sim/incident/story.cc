@@ -289,7 +289,7 @@ void Story::ReportOutcomes(const Happened& happened) {
     } else if (const auto* send = std::get_if<effect::Send>(&effect)) {
       if (!std::holds_alternative<TimeoutNow>(send->message.body)) continue;
       AddLine("handOver", absl::StrCat("hands leadership over to ", Name(send->message.dest),
-                                       happened.state.storage.failing ? ": its disk is stalled" : ""));
+                                       happened.state.storage.failing ? ": its disk stalls or fails" : ""));
     } else if (const auto* changed = std::get_if<effect::ConfigurationChanged>(&effect)) {
       if (happened.state.role == Role::kLeader) {
         const Configuration& members = changed->configuration.configuration;

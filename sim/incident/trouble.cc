@@ -132,11 +132,16 @@ void FindThrottling(std::vector<Trouble>& observed, int64_t unit_micros) {
   }
 }
 
-// Puts each silence down to an error that its member has recorded at that time: one of its disk, or one of `errors`.
+// Puts each silence down to what its member has recorded at that time: the end of its process, which is then the
+// silence's detail, an error of its disk, or one of `errors`.
 void BlameRecordedErrors(std::vector<Trouble>& troubles, const std::vector<Trouble>& errors, int64_t unit_micros) {
   for (size_t at = troubles.size(); at-- > 0;) {
     Trouble& silence = troubles[at];
     if (silence.kind != TroubleKind::kUnreachable) continue;
+    if (!silence.detail.empty()) {
+      silence.kind = TroubleKind::kDown;
+      continue;
+    }
     const auto is_at_silence = [&](const Trouble& error) {
       return error.member == silence.member && error.period.from_micros <= silence.period.until_micros + unit_micros &&
              error.period.until_micros >= silence.period.from_micros - 2 * unit_micros;

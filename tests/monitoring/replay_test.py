@@ -109,6 +109,17 @@ class ReplayTest(unittest.TestCase):
         self.assertRegex(text, rf'Likely cause.*the disk of member \S+ \({member.name}\) was full or failed.*Input/output')
         self.assertNotIn('down, paused or cut off', text)
 
+    def test_calls_that_fail_while_the_recording_is_suspended_are_counted_after_it(self) -> None:
+        cluster = FaultyCluster(self).start()
+        member = cluster.follower()
+        with cluster.disk(member, 'failing'):
+            await_log(member, 'the recording is suspended')
+            for _ in range(30):
+                self.assertIn('message', member.call('kv/put', {}))
+        wait_for(lambda: any(b'key is not provided' in file.read_bytes() for file in member.data.rglob('*.recording')),
+                 'the member records the refusals')
+        self.assertIn('key is not provided', headline(cluster))
+
     def test_a_member_that_exits_at_once_records_why(self) -> None:
         cluster = FaultyCluster(self, ['disk']).start()
         member = cluster.members[0]

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "core/state.h"
 #include "runtime/timing/service_summary.h"
@@ -36,6 +37,8 @@ class CallMonitor {
   };
   // Returns the period that ends now, and logs its failures.
   Period EndPeriod(int64_t from_micros, int64_t now_micros);
+  // Makes the period that has just ended a part of the next one.
+  void CarryOver(Period period) { period_ = std::move(period); }
 
   // Returns a description if most calls have been refused or dropped for several periods, and otherwise "".
   std::string Overload() const;

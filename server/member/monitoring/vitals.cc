@@ -85,6 +85,8 @@ void Vitals::EndPeriod(int64_t now_micros) {
   summary.blocked_micros = blocked - std::exchange(blocked_before_micros_, blocked);
   Recorder* const recorder = from_.node.recorder();
   if (recorder == nullptr) return;
+  // Calls fail most while the disk does, which also suspends the recording.
+  if (!recorder->status().ok()) return calls_.CarryOver(std::move(period));
   for (const auto& [reason, calls] : period.refusals)
     recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, RefusalNote{calls, reason}.ToText());
   if (summary != ServiceSummary()) recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, summary.ToText());
