@@ -337,6 +337,9 @@ TEST(CheckFileTest, OrdinaryFilesNeedNoOptions) {
       Json("[{'Kind':false,'Value':{'Op':'put','Value':1},'Id':0},{'Kind':true,'Value':{'Value':0},'Id':0},"
            "{'Kind':false,'Value':{'Op':'get','Value':0},'Id':1},{'Kind':true,'Value':{'Value':@},'Id':1}]"),
       "op,value,start,end,ok\nput,1,1,2,1\nput,7,1,2,0\nget,@,3,4,1\n",
+      "op,value,start,end,ok\nput,1,1,2,1.0\nput,7,1,2,0.0\nget,@,3,4,1.0\n",
+      Json("{'dir':'send','op':'put','value':1}{'dir':'recv','key':'a'}{'dir':'send','op':'put','value':0}"
+           "{'dir':'recv','key':'b'}{'dir':'send','op':'get'}{'dir':'recv','key':'a','value':@}"),
       "{:op :put :value 1 :start 1 :end 2 :status :ok} {:op :get :value @ :start 3 :end 4 :status :ok}",
       Flat({"'op':'cas','value':1,'swapped':true", "'op':'get','value':@"}),
       Json("{'dir':'send','rid':7,'at':1,'verb':'put','val':1}{'dir':'recv','rid':7,'at':2}"
@@ -370,6 +373,7 @@ TEST(CheckFileTest, OnlyJepsensOwnFieldsAreIgnoredByName) {
       {Flat({"'op':'put','value':1,'metadata':{'cell':1}"}), 3, "?=metadata.cell"},
       {Edn("write", "1 :node :a :index 0", ":ok") + Edn("read", "nil :node :b", ":ok :value 1 :final? true"), 0},
       {Edn("write", "1 :host :a", ":ok") + Edn("read", "nil :host :b", ":ok :value 1"), 3, "?ignore=host"},
+      {Json("{'client':0,'type':'invoke','op':'get','node':'/a'}"), 3, "unknown field \"node\""},
   });
 }
 

@@ -237,6 +237,7 @@ TEST(MapTest, ContradictionsAreNamed) {
       {"{:type :invoke :f :write :value 4}{:type :ok :f :write :error :timeout}", R"("type": "ok" beside "error")"},
       {At(1, "'key':'a','input':{'op':'get','key':'b'}"), "only one can have the role key"},
       {"{'op':'get','start_us':1,'end_ns':2000}", "have different units"},
+      {"op,startms,endns\nget,1,2000\n", "have different units"},
   };
   for (const auto& [text, says] : cases) {
     const Printed printed = CheckTexts({text});

@@ -137,7 +137,15 @@ double UnitInName(std::string_view name) {
     if (!absl::ascii_isalpha(name[i - 1]) || (absl::ascii_islower(name[i - 1]) && absl::ascii_isupper(name[i])))
       last_word = i;
   }
-  return last_word == 0 ? 0 : NanosecondsOf(Normalized(name.substr(last_word)));
+  const std::string word = Normalized(name.substr(last_word));
+  if (last_word != 0 && NanosecondsOf(word) != 0) return NanosecondsOf(word);
+  // A documented name may be written as one word.
+  if (LookUpName(Normalized(name), Part::kRecord, Layout::kPairs).role > Role::kDuration) return 0;
+  for (const std::string_view unit :
+       {"ns", "us", "ms", "nano", "nanos", "micros", "millis", "sec", "secs", "seconds"}) {
+    if (word.ends_with(unit)) return NanosecondsOf(unit);
+  }
+  return 0;
 }
 
 }  // namespace lockstep::linearizability::format

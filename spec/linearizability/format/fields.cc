@@ -9,6 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "spec/linearizability/format/custom_functions.h"
 #include "spec/linearizability/format/event_time.h"
+#include "spec/linearizability/format/numbers.h"
 #include "spec/linearizability/format/outcomes.h"
 #include "spec/linearizability/format/value_reader.h"
 #include "spec/linearizability/one_line.h"
@@ -143,7 +144,9 @@ bool AreEqual(const Data& data, uint32_t a, uint32_t b) {
 std::optional<bool> FlagOf(const Datum& datum) {
   if (datum.kind == Kind::kBoolean) return datum.integer != 0;
   bool flag = false;
-  return absl::SimpleAtob(Spelling(datum), &flag) ? std::optional(flag) : std::nullopt;
+  return absl::SimpleAtob(datum.kind == Kind::kNumber ? CanonicalNumber(datum.text) : Spelling(datum), &flag)
+             ? std::optional(flag)
+             : std::nullopt;
 }
 
 FieldFinder::FieldFinder(const ReadOptions& options, Layout layout)
@@ -259,6 +262,9 @@ void FieldFinder::AddDocumented(Column& column, uint32_t value) {
   const Data& data = *fields_.data;
   const Kind kind = data[value].kind;
   Role role = TypeFits(column.documented.role, data, value) ? column.documented.role : Role::kUnknown;
+  // Only Jepsen's events, which have a process, are known to use names such as `node` for bookkeeping.
+  if (role == Role::kIgnore && column.name != "#" && FieldOf(data, 0, "process") == Fields::kAbsent)
+    role = Role::kUnknown;
   const bool has_fields = kind == Kind::kMap && data[value].integer != 0 && TimeDatum(data, value).kind == Kind::kMap;
   const bool is_part = kind == Kind::kMap && column.holds != Part::kOther;
   if (is_part || (has_fields && role == Role::kUnknown) || (kind >= Kind::kVector && column.has_entries_below))

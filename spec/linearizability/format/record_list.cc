@@ -188,6 +188,11 @@ void RecordList::AddHalf(const Fields& half, bool returns) {
   const auto has = [&](Role role) {
     return half.Find(role) != nullptr && (*half.data)[half[role]].kind != Datum::Kind::kNil;
   };
+  const auto call_lacks = [&](const Field& field) {
+    return std::ranges::none_of(record_.all, [&](const Field& known) {
+      return known.role == field.role && (*half.data)[known.value].kind != Datum::Kind::kNil;
+    });
+  };
   for (Field field : half.all) {
     // A field such as `value` holds the result in a return, even if the map calls it the input.
     if (returns && field.role == Role::kInput && field.column->documented.role == Role::kValue)
@@ -202,7 +207,7 @@ void RecordList::AddHalf(const Fields& half, bool returns) {
     const bool is_phase =
         field.role == Role::kPhase && returns && WordOf(half, field, options_.map) != OutcomeWord::kOther;
     const bool is_late = returns && (field.role == Role::kValue ||
-                                     (field.role == Role::kClient && record_.Find(Role::kClient) == nullptr));
+                                     (field.role >= Role::kKey && field.role <= Role::kScope && call_lacks(field)));
     if ((field.role == own_time && uses_order_) || (field.role == Role::kPhase && !is_phase) ||
         (field.role == Role::kValue && !returns))
       continue;
