@@ -24,7 +24,7 @@ namespace {
 
 std::vector<std::string> LinesOf(const std::string& text) { return absl::StrSplit(text, '\n'); }
 
-// Removes the ? from each line that suggests a role or a meaning, except those that waive the check of a result.
+// Removes the ? from each line that suggests a role or a meaning.
 std::string WithSuggestions(const std::string& map) {
   std::string accepted;
   for (std::string line : LinesOf(map)) {
@@ -64,7 +64,7 @@ std::string Completed(const std::string& map, const Dialect& dialect) {
     }
     edited += '\n';
   }
-  return edited;
+  return edited + dialect.waivers;
 }
 
 // A Trial checks one dialect.

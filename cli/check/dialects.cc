@@ -204,7 +204,7 @@ class Writer {
         {"unknown", Pick({"context deadline exceeded", "get @: i/o timeout", "lost contact with 10.0.0.1:2379",
                           "node not found", Word()})},
         {"absent", Pick({"rpc error: code = NotFound desc = @", "no such key: @", "'@'", "connect miss", Word()})}};
-    out_.settings = {"--nil-read=value", "--missing-flag=true"};
+    out_.settings = {"--nil-read=value", "--missing-flag=true", "--last-return=response"};
     if (absence_ >= kOutcome) out_.settings.insert("--missing-result=nil");
     if (absence_ == kZero) out_.settings.insert(has_text_values_ ? "nil=\"\"" : "nil=0");
     for (const std::string function : {"read", "write", "cas", "delete"}) {
@@ -232,6 +232,10 @@ class Writer {
     if (in_.empty()) paths_["output"] = paths_["input"];
     Name("client", "", {HasTypes() ? "process" : "ClientId", "client"});
     if (!in_.empty()) Name("output", result_, {"value", "result"});
+    for (const auto& [path, role] : out_.roles) {
+      if (is_padded_ && role == "output")
+        out_.waivers = absl::StrCat("ignore=cas.", path, "\nignore=delete.", path, "\n");
+    }
     if (has_keys_) Name("key", in_, {"key", "k"});
     if (HasTypes() || layout_ == kPairs) Name("time", "", {"time", "timestamp", "ts", "wall_time"});
     if (layout_ == kPairs) Name("phase", "", {"dir", "event"});

@@ -18,6 +18,7 @@ struct Dialect {
   std::map<std::string, std::string> units;     // This maps the path of each time to its unit.
   std::map<std::string, std::string> meanings;  // This maps each function, phase, status and error to its meaning.
   std::set<std::string> settings;               // These further lines of a map are true.
+  std::string waivers;                          // These lines of a map ignore the zeros that stand in place of results.
 };
 
 Dialect MakeDialect(uint64_t seed);

@@ -44,7 +44,8 @@ constexpr char kLegend[] =
 #   outcome, error       ok; fail (certainly no effect); unknown (it may take effect); absent (no such key);
 #                        mismatch (a cas found another value); return (another field tells)
 #   phase                invoke, return, skip, or an outcome
-# Below an `output`, such a line marks a value that is an outcome, and no result.
+# Below an `output`, such a line marks a value that is an outcome, and no result. The built-in models check no
+# result of a write, a delete or an add. If one has a result, accept that with a line such as ignore=delete.FIELD.
 )";
 
 constexpr char kSettings[] = R"(
@@ -65,6 +66,9 @@ constexpr char kSettings[] = R"(
 # An omitted flag such as "ok" is false, or it is true:
 # --missing-flag=false
 # --missing-flag=true
+# An operation that ends at the greatest time with an empty output timed out, or it got a response:
+# --last-return=timeout
+# --last-return=response
 # A value that was written as 1 may be read as "1":
 # --value-types=merged
 )";
@@ -171,8 +175,8 @@ std::string EntryLines(const SurveyEntry& entry, const Survey& survey, bool may_
   if (role == Role::kOutput || role == Role::kFound) {
     for (const std::string& function : entry.writers)
       absl::StrAppend(&text,
-                      "# The built-in models cannot check what this function returns.\n?ignore=", OneLine(function),
-                      ".", entry.path, "\n");
+                      "# The built-in models cannot check what this function returns. To accept that, add:\n# ignore=",
+                      OneLine(function), ".", entry.path, "\n");
   }
   return text;
 }
@@ -220,7 +224,7 @@ std::string WriteMap(const Survey& survey, const ReadOptions& options) {
       break;
     }
     const std::string lines = EntryLines(entry, survey, may_need_units);
-    if (has_question || lines.contains("\n?") || lines.contains("\n  ?")) {
+    if (has_question || lines.contains("\n?") || !entry.writers.empty() || lines.contains("\n  ?")) {
       open += "\n" + lines;
     } else {
       settled += lines.substr(lines.find('\n') + 1);
