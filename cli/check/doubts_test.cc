@@ -267,5 +267,56 @@ TEST(CellsTest, AHeaderMayHaveUnitsInBrackets) {
   EXPECT_EQ(StatusOf({absl::StrReplaceAll(rows, {{"@", "500"}})}), 1);
 }
 
+TEST(MapTest, ACasThatReturnsWhatItFoundNeedsThatRole) {
+  const auto run = [](const char* found, const char* last) {
+    return InTurn({"'op':'cas','new':'x','result':null", absl::StrCat("'op':'cas','new':'y','result':", found),
+                   absl::StrCat("'op':'get','result':", last)});
+  };
+  const std::vector<std::string> map = {"--map", "previous=cas.result"};
+  const Printed unmapped = CheckTexts({run("'x'", "'x'")});
+  EXPECT_EQ(unmapped.status, 3);
+  EXPECT_THAT(unmapped.text, HasSubstr("--map previous=cas.result"));
+  EXPECT_EQ(StatusOf({run("'x'", "'x'")}, map), 0);
+  EXPECT_EQ(StatusOf({run("'x'", "'y'")}, map), 1);
+  EXPECT_EQ(StatusOf({run("'z'", "'x'")}, map), 1);
+  EXPECT_EQ(StatusOf({run("null", "'y'")}, map), 1);
+}
+
+TEST(MapTest, AReturnWhosePhaseIsTheOpHasTheFunctionOfItsCall) {
+  const auto run = [](int value) {
+    return absl::StrCat("{'m':'write','n':1,'value':5}\n{'m':'write_ok','n':1}\n{'m':'write','n':2,'value':6}\n",
+                        "{'m':'denied','n':2}\n{'m':'read','n':3}\n{'m':'read_ok','n':3,'value':", value, "}\n");
+  };
+  const std::vector<std::string> map = {"--map", "op=m,phase=m,pair=n,invoke=read,invoke=write,ok=*_ok,fail=denied"};
+  EXPECT_EQ(StatusOf({run(5)}, map), 0);
+  EXPECT_EQ(StatusOf({run(6)}, map), 1);
+}
+
+TEST(MapTest, RecordsMayBeGroupedByClientButNotByKey) {
+  const auto run = [](int value) {
+    return absl::StrCat("{'all':[{'id':1,'ops':[", At(10, "'op':'put','value':4"), "]},{'id':2,'ops':[",
+                        At(20, absl::StrCat("'op':'get','value':", value)), "]}]}");
+  };
+  EXPECT_EQ(StatusOf({run(4)}), 3);
+  EXPECT_EQ(StatusOf({run(4)}, {"--map", "records=ops,client=id"}), 0);
+  EXPECT_EQ(StatusOf({run(5)}, {"--map", "records=all.ops,ignore=id"}), 1);
+  EXPECT_THAT(CheckTexts({run(5)}, {"--map", "records=ops,key=id"}).text, HasSubstr("move it into the records"));
+}
+
+TEST(MapTest, ANullInAnotherFunctionsFieldIsNoQuestion) {
+  const auto run = [](const char* of_put) {
+    return InTurn({absl::StrCat("'op':'put','value':4,'got':", of_put), "'op':'get','got':4"});
+  };
+  EXPECT_EQ(StatusOf({run("null")}, {"--map", "output=get.got"}), 0);
+  EXPECT_EQ(StatusOf({run("1")}, {"--map", "output=get.got"}), 3);
+}
+
+TEST(MapTest, WhatIsNotCheckedIsSaid) {
+  EXPECT_THAT(CheckTexts({InTurn({"'op':'put','value':4", "'op':'get','value':4"})}, {"--map", "outcome=rc"}).text,
+              HasSubstr("for which no record has a value"));
+  EXPECT_THAT(CheckTexts({InTurn({"'op':'lock'", "'op':'unlock'", "'op':'lock','status':'fail'"})}).text,
+              HasSubstr("refusal of an acquire"));
+}
+
 }  // namespace
 }  // namespace lockstep::cli

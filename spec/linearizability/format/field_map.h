@@ -43,6 +43,7 @@ enum class Role : uint8_t {
   kOutput,
   kOld,
   kNew,
+  kPrevious,
   kKey,
   kClient,
   kScope,

@@ -314,6 +314,17 @@ void FieldFinder::SettleRivals() {
   }
 }
 
+void FieldFinder::DropIdleRoles() {
+  const Field* phase = fields_.Find(Role::kPhase);
+  const bool returns = phase != nullptr && phase->value == fields_[Role::kOp] &&
+                       WordOf(fields_, *phase, options_.map) != OutcomeWord::kInvoke;
+  std::erase_if(fields_.all, [&](const Field& field) {
+    if (field.role == Role::kOp) return returns;
+    return field.role == Role::kUnknown && (*fields_.data)[field.value].kind == Kind::kNil &&
+           !field.column->entries.empty();
+  });
+}
+
 void FieldFinder::SetFunction(std::string_view of_call) {
   const Field* op = fields_.Find(Role::kOp);
   const bool has_own = op != nullptr && (*fields_.data)[op->value].kind != Kind::kNil;
@@ -336,6 +347,7 @@ const Fields& FieldFinder::Find(const Data& data, uint32_t root, std::string_vie
     fields_.all.clear();
     Walk(root_, root);
     SettleRivals();
+    if (!paths_.empty()) DropIdleRoles();
     if (pass == 0) SetFunction(function);
   }
   const auto skips = [&](const Field& field) {

@@ -98,6 +98,8 @@ class FieldFinder {
   void AddDocumented(Column& column, uint32_t value);
   // Leaves each role to the map's field, or else to the best of the documented names.
   void SettleRivals();
+  // Drops an op that is also the phase of a return, as "read_ok" is, and a null in another function's field.
+  void DropIdleRoles();
   void SetFunction(std::string_view of_call);
 
   const ReadOptions& options_;

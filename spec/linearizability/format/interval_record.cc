@@ -206,7 +206,34 @@ class RecordParser {
       if (field.role == Role::kFound && HasFoundFlag()) flags |= kFoundFlag;
     }
     is_found_ = found_ != nullptr && FlagOf(data_[found_->value]) == true;
+    ComparePrevious();
     return absl::OkStatus();
+  }
+
+  bool MeansNil(uint32_t value) const {
+    if (value == Event::kAbsent || data_[value].kind == Kind::kNil) return true;
+    const std::string text = Spelling(data_[value]);
+    return data_[value].kind < Kind::kVector && options_.map.nil == (text.empty() ? "\"\"" : text);
+  }
+
+  // A cas that returns the value which it found has succeeded if that is the expected one. A missing value is nil.
+  void ComparePrevious() {
+    const Field* previous = fields_.Find(Role::kPrevious);
+    const uint32_t pair = record_.invocation.value;
+    const bool is_cas = kind_ == K::kCompareAndSet && pair != Event::kAbsent && data_[pair].kind == Kind::kVector &&
+                        data_[pair].integer == 2 && !options_.independent;
+    if (!is_cas || !options_.map.Has(Role::kPrevious) || record_.completion.type != Event::Type::kOk) {
+      if (IsSet(previous) && record_.completion.type != Event::Type::kInfo) ReportUnused(Place::kResult, previous);
+      return;
+    }
+    const uint32_t value = ValueOf(previous);
+    const bool matches = MeansNil(value) ? MeansNil(pair + 1) : AreEqual(data_, value, pair + 1);
+    if (((matches ? record_.false_flags : record_.true_flags) & kSwappedFlag) != 0) {
+      if (previous != nullptr) ReportUnused(Place::kConflict, previous);
+      return;
+    }
+    (matches ? record_.true_flags : record_.false_flags) |= kSwappedFlag;
+    reads_previous_ = !matches && (record_.false_flags & kOkFlag) == 0;
   }
 
   // Returns the map's entry for a false flag "ok", or null.
@@ -277,6 +304,19 @@ class RecordParser {
   absl::Status ParseResult(Event& event) {
     event.branch = fields_[Role::kBranch];
     event.guards = event.otherwise = Event::kAbsent;
+    if (reads_previous_ && context_.line != 0 && event.type == Event::Type::kFail && !event.may_be_refused) {
+      Replace("read", Event::kAbsent);
+      event.type = Event::Type::kOk;
+      event.vague_failure.clear();
+      event.value = fields_[Role::kPrevious];
+      if (event.value == Event::kAbsent) {
+        event.value = data_.size();
+        data_.Add(Kind::kNil, event.offset);
+      }
+      return absl::OkStatus();
+    }
+    if (kind_ == K::kAcquire && event.type == Event::Type::kFail)
+      Report("refusal of an acquire, which the model allows even if the lock is free");
     const bool is_ok = event.type == Event::Type::kOk;
     event.may_be_refused = event.may_be_refused && kind_ == K::kCompareAndSet;
     // Where the file has another way to say that a comparison failed, any other failure is a refusal.
@@ -308,17 +348,26 @@ class RecordParser {
     return absl::OkStatus();
   }
 
+  // Returns true if the result of a cas may say whether it succeeded. A status or a flag that all functions have may
+  // say only that a response came.
+  bool MayTellOutcome(bool repeats_argument) const {
+    const int flags = record_.true_flags | record_.false_flags | context_.false_if_missing;
+    if (IsNull(result_) || ValueOf(result_) == ValueOf(argument_)) return false;
+    if (Is(result_, Kind::kInteger) && ending_.field == nullptr && flags == 0) return true;
+    const bool is_told = record_.completion.type != Event::Type::kOk || options_.map.HasOutcome("mismatch") ||
+                         (flags & kSwappedFlag) != 0 ||
+                         ((record_.true_flags & kOkFlag) != 0 && !context_.ok_is_general);
+    return !is_told && IsSet(result_) && !repeats_argument;
+  }
+
   // Reports what a function returned although the model gives it no result.
   absl::Status AccountForResult(const Event& event) const {
     if (event.type == Event::Type::kInfo || (event.type == Event::Type::kFail && !IsConditional()))
       return absl::OkStatus();
     if (context_.has_unused_result && !Is(result_, Kind::kBoolean)) return absl::OkStatus();
-    // A number may be the outcome of a cas that has no flag.
-    if (kind_ == K::kCompareAndSet && Is(result_, Kind::kInteger) && ValueOf(result_) != ValueOf(argument_) &&
-        ending_.field == nullptr && (record_.true_flags | record_.false_flags | context_.false_if_missing) == 0)
-      ReportUnused(Place::kCode, result_);
     const bool repeats = AreEqual(data_, ValueOf(result_), event.value) ||
                          (IsSet(result_) && AreSame(result_, argument_) && kind_ == K::kCompareAndSet);
+    if (kind_ == K::kCompareAndSet && MayTellOutcome(repeats)) ReportUnused(Place::kCode, result_);
     // For these functions, even a zero, a flag or the argument can describe the state. For others it acknowledges.
     const bool is_telling = kind_ == K::kDelete || kind_ == K::kDeleteRange || kind_ == K::kAdd;
     if (!is_telling && Is(result_, Kind::kBoolean) && !IsSet(result_) && !repeats && !result_->is_waived)
@@ -348,8 +397,9 @@ class RecordParser {
   Ending ending_;
   bool has_result_ = false;  // If true, the record's function returns a value.
   bool has_ended_ = true;
-  bool is_absent_ = false;  // If true, the record says that the key does not exist.
-  bool is_found_ = false;   // If true, a flag says that it does.
+  bool is_absent_ = false;       // If true, the record says that the key does not exist.
+  bool is_found_ = false;        // If true, a flag says that it does.
+  bool reads_previous_ = false;  // If true, the record is a cas that has found another value, and returned it.
 };
 
 }  // namespace

@@ -70,12 +70,17 @@ class Wrapper {
   absl::Status Unwrap(const Data& data, EventTaker& taker, const Take& take) {
     const uint32_t list = may_wrap_ && data[0].kind == Datum::Kind::kMap ? ListIn(data) : Event::kAbsent;
     may_wrap_ = list != Event::kAbsent;
-    if (!may_wrap_ && options_.map.Has(Role::kRecords))
-      return source_.ErrorAt(data[0].offset,
-                             "this object has no array at the path of --map records=; correct or remove it");
+    if (const auto entry = std::ranges::find(options_.map.paths, Role::kRecords, &FieldMap::Path::role);
+        !may_wrap_ && entry != options_.map.paths.end())
+      return UnwrapGroups(data, entry->path, taker, take);
     if (!may_wrap_) return take(data);
     taker.BeginPart();
     if (absl::Status status = CheckOthers(data, list, taker); !status.ok()) return status;
+    return TakeItems(data, list, take);
+  }
+
+ private:
+  absl::Status TakeItems(const Data& data, uint32_t list, const Take& take) const {
     Data object;
     for (const uint32_t child : data.ChildrenOf(list)) {
       if (data[child].kind != Datum::Kind::kMap)
@@ -87,7 +92,44 @@ class Wrapper {
     return absl::OkStatus();
   }
 
- private:
+  // Reads {"clients": [{"id": 0, "ops": [...]}, ...]}, in which `records` is "ops" or "clients.ops".
+  absl::Status UnwrapGroups(const Data& data, const std::string& records, EventTaker& taker, const Take& take) {
+    for (const auto& [path, groups] : PathsIn(data)) {
+      const std::string name = records.substr(records.starts_with(path + ".") ? path.size() + 1 : 0);
+      if (!IsListOfObjects(data, groups) || FieldOf(data, groups + 1, name) == Event::kAbsent) continue;
+      if (absl::Status status = CheckOthers(data, groups, taker); !status.ok()) return status;
+      for (const uint32_t group : data.ChildrenOf(groups)) {
+        if (absl::Status status = TakeGroup(data, group, name, taker, take); !status.ok()) return status;
+      }
+      return absl::OkStatus();
+    }
+    return source_.ErrorAt(data[0].offset,
+                           "this object has no array at " + Quoted(records) + "; correct or remove --map records=");
+  }
+
+  // A group's own fields do not reach its records, so the map must say that none is a part of their keys.
+  absl::Status TakeGroup(const Data& data, uint32_t group, const std::string& records, EventTaker& taker,
+                         const Take& take) const {
+    const uint32_t list = data[group].kind == Datum::Kind::kMap ? FieldOf(data, group, records) : Event::kAbsent;
+    if (list == Event::kAbsent || data[list].kind != Datum::Kind::kVector)
+      return source_.Expected(data[group].offset, "an object with the array " + Quoted(records));
+    for (uint32_t key = group + 1; key < data[group].next; key = data[data[key].next].next) {
+      if (data[key].next == list) continue;
+      const std::string name = Spelling(data[key]);
+      const auto names_client = [&](const FieldMap::Path& entry) {
+        return entry.role == Role::kClient && entry.path == name;
+      };
+      if (!IsIgnoredField(options_, "", name) && std::ranges::none_of(options_.map.paths, names_client)) {
+        return source_.ErrorAt(data[key].offset, "the field " + Quoted(name) +
+                                                     " may be part of the history; move it into the records, or pass " +
+                                                     MapOption("ignore=" + name));
+      }
+      taker.Ignore("field " + Quoted(name) + " beside the records");
+    }
+    taker.BeginPart();
+    return TakeItems(data, list, take);
+  }
+
   // Returns the path and the value of each field of data[0] and of the objects in it, the outer ones first.
   std::vector<std::pair<std::string, uint32_t>> PathsIn(const Data& data) const {
     std::vector<std::pair<std::string, uint32_t>> paths = {{"", 0}};
@@ -179,8 +221,8 @@ class Wrapper {
 // Returns true if the map uses something that only records have.
 bool NeedsRecords(const FieldMap& map) {
   const auto has = [&](Role role) { return map.Has(role); };
-  return std::ranges::any_of(std::array{Role::kPair, Role::kOld, Role::kNew, Role::kSuccess, Role::kSwapped,
-                                        Role::kFound, Role::kTimeout, Role::kDuration, Role::kSkip},
+  return std::ranges::any_of(std::array{Role::kPair, Role::kOld, Role::kNew, Role::kPrevious, Role::kSuccess,
+                                        Role::kSwapped, Role::kFound, Role::kTimeout, Role::kDuration, Role::kSkip},
                              has) ||
          std::ranges::count(map.paths, Role::kClient, &FieldMap::Path::role) > 1 || !map.units.empty() ||
          map.HasOutcome("skip") || map.HasOutcome("mismatch");

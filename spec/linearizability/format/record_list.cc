@@ -122,6 +122,10 @@ absl::Status RecordList::Scan(EventTaker& taker) {
     });
     if (!status.ok()) return status;
   }
+  for (const Role role : {Role::kKey, Role::kOutcome, Role::kSuccess}) {
+    if (options_.map.Has(role) && !roles_.contains(role))
+      taker.Ignore("role " + Quoted(Name(role)) + " of the map, for which no record has a value");
+  }
   if (finder_.layout() == Layout::kRecords) return absl::OkStatus();
   if (lacks_times_ && times_decrease_ && options_.order != EventOrder::kFile)
     return absl::InvalidArgumentError(
@@ -140,6 +144,9 @@ absl::Status RecordList::ScanObject(const Source& source, const Data& data, Pair
   const auto [fields, calls, returns, call] = pairing.Add(data);
   if (!calls && !returns) return taker.Ignore("object that is no operation"), absl::OkStatus();
   clocks_.Add(fields, options_.map);
+  for (const Field& field : fields.all) {
+    if (field.is_mapped && (*fields.data)[field.value].kind != Datum::Kind::kNil) roles_.insert(field.role);
+  }
   if (calls) places_.push_back({offset});
   if (calls && returns) return absl::OkStatus();
   const Field* own = fields.Find(calls ? Role::kCall : Role::kReturn);
@@ -202,7 +209,7 @@ void RecordList::AddHalf(const Fields& half, bool returns) {
       field.role = own_value;
     // The fields of the other half are placeholders, or repeat it.
     const bool is_of_return = field.role == Role::kReturn || field.role == Role::kOutput ||
-                              field.role == Role::kBranch ||
+                              field.role == Role::kBranch || field.role == Role::kPrevious ||
                               (field.role >= Role::kOutcome && field.role <= Role::kTimeout);
     const bool is_phase =
         field.role == Role::kPhase && returns && WordOf(half, field, options_.map) != OutcomeWord::kOther;

@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -98,6 +99,7 @@ class RecordList {
   FieldFinder finder_;
   std::deque<File> files_;
   Clocks clocks_;
+  std::set<Role> roles_;  // Some record has a value for each of these roles of the map.
   bool lacks_times_ = false, has_equal_times_ = false, times_decrease_ = false;
   bool uses_order_ = false;  // If true, the order of the calls and returns stands for their times.
   std::optional<long double> last_time_;

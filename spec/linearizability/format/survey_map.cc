@@ -30,11 +30,13 @@ constexpr char kLegend[] =
 #   key                  the key; several such fields are its parts. A server or a replica is no part of it.
 #   input, output        the argument and the result; `value` is whichever the function has
 #   old, new             the values of a cas; a missing `old` is nil, so `cas` also covers a put-if-absent
+#   previous             what a cas found and returned, if that alone tells its outcome: previous=cas.FIELD
 #   call, return         the start and the end; or one and a `duration`, each with a line "  unit=ms" (ns, us, s)
 #   outcome, error       a status, and a message that is empty after a success
 #   success, swapped, found, timeout    flags: it worked, the cas matched, the key exists, no response came
 #   phase, pair, time    if a call and its return are two objects: what tells them apart, what links them (by default
 #                        the client), and when each happened
+#   records              the array of operations, also one in each object of a list
 #   ignore               the field does not matter
 #   skip                 an object with this field is no operation
 # FIELD may be args.0 for an item of a list, put.FIELD for one function, or for `op` an object named by its only field.

@@ -18,8 +18,9 @@ std::string Advice(const UnusedField& field) {
       return absl::StrCat("the argument of this ", function,
                           " is unused, but may be a key; move it to the field \"key\"");
     case UnusedField::Place::kCode:
-      return absl::StrCat("the number ", Quoted(name), " may say whether this ", function, " succeeded; pass ",
-                          MapOption("outcome=" + name + ",ok=1,fail=0"), " if so");
+      return absl::StrCat("the result ", Quoted(name), " may say whether this ", function, " succeeded; pass ",
+                          MapOption("previous=" + function + "." + name), " if it is the value that was found, or ",
+                          MapOption("swapped=" + function + "." + name), " if it is a flag");
     case UnusedField::Place::kLogText:
       return "this text is unused, but may be an operation; put it on its own line as `process :type :function value`";
     case UnusedField::Place::kConflict:

@@ -15,7 +15,7 @@ namespace lockstep::linearizability::format {
 struct UnusedField {
   enum class Place : uint8_t {
     kConflict,  // The field contradicts another one of its operation.
-    kCode,      // The field is a number that may say whether a cas succeeded.
+    kCode,      // The field is a result that may say whether a cas succeeded.
     kResult,    // The field is a result that the model cannot check.
     kArgument,  // The field is the argument of a function that takes none.
     kLogText,   // The field is free text in a log, and resembles an operation.
