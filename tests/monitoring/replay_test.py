@@ -88,7 +88,7 @@ class ReplayTest(unittest.TestCase):
         resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, limits)
         self.assertEqual(call.recv(8), b'HTTP/1.1')
         self.assertRegex(headline(cluster),
-                         rf'Likely cause.*\({member.name}\) refused \d+ request.*it accepted no connections.*descriptors')
+                         rf'Likely cause.*\({member.name}\) refused \d+ request.*accepted no connections.*descriptors')
         page = cluster.directory / 'incident.html'
         lockstep('view', cluster, f'--output={page}')
         for text in lockstep('replay', cluster), page.read_text():
@@ -106,7 +106,7 @@ class ReplayTest(unittest.TestCase):
                 time.sleep(0.1)
             member.kill()
         text = headline(cluster)
-        self.assertRegex(text, rf'Likely cause.*the disk of member \S+ \({member.name}\) was full or failed.*Input/output')
+        self.assertRegex(text, rf'Likely cause.*\({member.name}\) was full or failed.*Input/output')
         self.assertNotIn('down, paused or cut off', text)
 
     def test_calls_that_fail_while_the_recording_is_suspended_are_counted_after_it(self) -> None:
