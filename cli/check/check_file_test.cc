@@ -213,7 +213,7 @@ TEST(CheckFileTest, InputThatMayMatterIsUsedOrWithholdsTheVerdict) {
       {Flat({put, get, "'op':'get','error':'gone'"}), 3, "?=gone"},
       {Flat({put, get, "'op':'get','error':'gone'"}), 1, "", "", "absent=gone"},
       {Flat({put + ",'swapped':false", get}), 1},
-      {Flat({put, get, "'op':'cas','old':1,'new':2,'output':0"}), 3, "outcome=output"},
+      {Flat({put, get, "'op':'cas','old':1,'new':2,'output':0"}), 3, "swapped=cas.output"},
       {Flat({put, get, "'op':'get','status':'error','error':'no such key'"}), 1},
       {Flat({put, get, "'op':'get','result':'timeout'"}), 3, "output=result\n  ?=timeout"},
       {Flat({put, get}) + Read("7", "'Return':null"), 3, "read.Output"},

@@ -282,6 +282,33 @@ TEST(MapTest, ACasThatReturnsWhatItFoundNeedsThatRole) {
   EXPECT_EQ(StatusOf({run("null", "'y'")}, map), 1);
 }
 
+TEST(MapTest, AConditionMakesAWriteACas) {
+  for (const auto& [condition, role] : {std::pair("9", "old=when"), {"true", "if-absent=when"}}) {
+    const auto run = [condition](const char* status, int last) {
+      return InTurn({"'op':'put','value':1,'when':null,'status':'ok'",
+                     absl::StrCat("'op':'put','value':2,'when':", condition, ",'status':'", status, "'"),
+                     absl::StrCat("'op':'get','status':'ok','value':", last)});
+    };
+    const std::vector<std::string> map = {"--map", absl::StrCat(role, ",mismatch=unmet")};
+    EXPECT_EQ(StatusOf({run("unmet", 1)}, map), 0) << role;
+    EXPECT_EQ(StatusOf({run("ok", 2)}, map), 1) << role;
+  }
+  EXPECT_EQ(StatusOf({InTurn({"'op':'put','value':1", "'op':'put','value':2,'old':null", "'op':'get','value':2"})}), 3);
+}
+
+TEST(MapTest, SilenceAmongAcknowledgementsProvesNoSuccess) {
+  for (const auto& [loud, silent] : {std::pair("'status':'ok'", "'status':null"),
+                                     {"'result':'OK'", "'result':null"},
+                                     {"'result':1", "'result':0"}}) {
+    const std::string run = InTurn({absl::StrCat("'op':'put','value':1,", loud),
+                                    absl::StrCat("'op':'put','value':2,", silent), "'op':'get','value':1"});
+    EXPECT_EQ(StatusOf({run}), 3) << run;
+    EXPECT_EQ(StatusOf({run}, {"--missing-flag=true"}), 1) << run;
+    EXPECT_EQ(StatusOf({run}, {"--missing-flag=false"}), 0) << run;
+  }
+  EXPECT_EQ(StatusOf({InTurn({"'op':'put','value':1", "'op':'get','result':'error'"})}), 3);
+}
+
 TEST(MapTest, AReturnWhosePhaseIsTheOpHasTheFunctionOfItsCall) {
   const auto run = [](int value) {
     return absl::StrCat("{'m':'write','n':1,'value':5}\n{'m':'write_ok','n':1}\n{'m':'write','n':2,'value':6}\n",

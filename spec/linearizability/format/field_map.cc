@@ -18,9 +18,9 @@ namespace lockstep::linearizability::format {
 namespace {
 
 constexpr std::string_view kRoleNames[] = {
-    "call",  "return",   "time",   "duration", "op",     "phase", "value",   "input", "output",  "old",
-    "new",   "previous", "key",    "client",   "scope",  "pair",  "outcome", "error", "success", "swapped",
-    "found", "timeout",  "guards", "else",     "branch", "rev",   "records", "skip",  "ignore",  ""};
+    "call",     "return", "time",   "duration", "op",   "phase",     "value",   "input",  "output",  "old",     "new",
+    "previous", "key",    "client", "scope",    "pair", "if-absent", "outcome", "error",  "success", "swapped", "found",
+    "timeout",  "guards", "else",   "branch",   "rev",  "records",   "skip",    "ignore", ""};
 static_assert(std::size(kRoleNames) == static_cast<size_t>(Role::kUnknown) + 1);
 
 bool MatchesPattern(std::string_view pattern, std::string_view text) {

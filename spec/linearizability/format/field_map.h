@@ -48,6 +48,7 @@ enum class Role : uint8_t {
   kClient,
   kScope,
   kPair,
+  kIfAbsent,
   kOutcome,
   kError,
   kSuccess,

@@ -149,6 +149,11 @@ std::optional<bool> FlagOf(const Datum& datum) {
              : std::nullopt;
 }
 
+bool IsCondition(const Data& data, const Field& field) {
+  if (!field.is_mapped || IsZeroValue(data, field.value)) return false;
+  return field.role == Role::kOld || (field.role == Role::kIfAbsent && FlagOf(data[field.value]) != false);
+}
+
 FieldFinder::FieldFinder(const ReadOptions& options, Layout layout)
     : options_(options), layout_(layout), paths_(options.map.paths), root_{.holds = Part::kRecord} {
   for (const std::string& name : options.ignored_fields) paths_.push_back({Role::kIgnore, name});
@@ -350,6 +355,9 @@ const Fields& FieldFinder::Find(const Data& data, uint32_t root, std::string_vie
     if (!paths_.empty()) DropIdleRoles();
     if (pass == 0) SetFunction(function);
   }
+  if (!paths_.empty() && KindOf(fields_.function) == OperationKind::kWrite &&
+      std::ranges::any_of(fields_.all, [&](const Field& field) { return IsCondition(data, field); }))
+    fields_.function = "cas";
   const auto skips = [&](const Field& field) {
     if (field.role == Role::kSkip) return data[field.value].kind != Kind::kNil;
     const FieldMap::Meaning* meaning = MappedOutcome(fields_, field, options_.map);

@@ -73,6 +73,8 @@ struct Fields {
 bool AreEqual(const Data& data, uint32_t a, uint32_t b);
 // Returns the value of a flag, which may be spelled true or false, 1 or 0, or yes or no.
 std::optional<bool> FlagOf(const Datum& datum);
+// Returns true if, by the user's map, the field makes a write a compare-and-set.
+bool IsCondition(const Data& data, const Field& field);
 
 class FieldFinder {
  public:

@@ -114,7 +114,10 @@ class RecordParser {
       if (IsNull(argument_) && IsSet(fresh) && kind_ == K::kWrite)
         event.value = (argument_ = std::exchange(fresh, nullptr))->value;
       // Go writes these fields for every function, with zero values.
-      if (IsSet(old)) ReportUnused(Place::kConflict, old);
+      record_.has_old = old != nullptr;
+      if (IsSet(old) || (old != nullptr && context_.old_is_optional)) ReportUnused(Place::kConflict, old);
+      const Field* if_absent = fields_.Find(Role::kIfAbsent);
+      if (if_absent != nullptr && IsCondition(data_, *if_absent)) ReportUnused(Place::kConflict, if_absent);
       if (IsSet(fresh) && !AreSame(fresh, argument_)) ReportUnused(Place::kConflict, fresh);
       return;
     }
@@ -263,6 +266,13 @@ class RecordParser {
       record_.is_blank = false;
       Report("empty output of an operation that returns at the greatest time, whose outcome is unknown");
     }
+    const bool returns_nothing = kind_ == K::kWrite || kind_ == K::kAppend || kind_ == K::kEnqueue ||
+                                 kind_ == K::kAcquire || kind_ == K::kRelease;
+    const bool returns_one = (Is(result_, Kind::kInteger) || Is(result_, Kind::kBoolean)) &&
+                             data_[result_->value].integer == 1 && result_ != argument_;
+    record_.is_acknowledged = event.type == Event::Type::kOk && (says_ok || (returns_nothing && returns_one));
+    record_.is_silent = record_.is_blank && record_.false_flags == 0;
+    if (record_.is_silent && context_.silence_is_unknown) event.type = Event::Type::kInfo;
   }
 
   void ApplyFlags(Event& event) {

@@ -28,6 +28,8 @@ struct RecordContext {
   bool has_unused_result = false;  // If true, the function's result is only the zero that Go writes for every function.
   bool ok_is_general = false;      // If false, only conditional functions such as cas ever set the flag "ok".
   bool reads_nil_as_ok = false;    // If true, a read of an absent key has a true flag "ok", so a false one is an error.
+  bool silence_is_unknown = false;  // If true, a silent record of the function has an unknown outcome.
+  bool old_is_optional = false;  // If true, only some writes have the field `old`, so even a zero may be a condition.
   bool is_padded = true;  // If true, every function has the flag "swapped", though only a conditional one uses it.
 };
 
@@ -42,7 +44,10 @@ struct IntervalRecord {
   bool reads_nil_as_ok = false;
   uint8_t true_flags = 0;
   uint8_t false_flags = 0;
-  bool is_blank = false;  // If true, the record counts as a success, but neither says so nor has a nonzero result.
+  bool is_blank = false;   // If true, the record counts as a success, but neither says so nor has a nonzero result.
+  bool is_silent = false;  // If true, it is blank, and has no false flag either.
+  bool is_acknowledged = false;  // If true, a status or a result such as "OK" or 1 says that it succeeded.
+  bool has_old = false;
 };
 
 // Parses the record that has `fields`. The events point into `data`, to which values may be appended. Ignored fields

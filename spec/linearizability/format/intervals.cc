@@ -34,6 +34,7 @@ struct Interval {
   uint32_t function = 0;
   bool is_unknown = false;
   bool is_blank = false;
+  bool is_silent = false;
 };
 
 template <typename T>
@@ -126,11 +127,12 @@ absl::Status ReadIntervals(const Source& source, EventTaker& taker, const ReadOp
     if (absl::Status parsed = parse(index, nullptr, {}); !parsed.ok()) return parsed;
     intervals.push_back({record.begin, record.end, index, lines.LineOf(records.offset(index)),
                          client_of(record.invocation), 0, conventions.Add(record),
-                         record.completion.type == Event::Type::kInfo, record.is_blank});
+                         record.completion.type == Event::Type::kInfo, record.is_blank, record.is_silent});
   }
   for (Interval& interval : intervals) {
-    if (interval.is_blank && conventions.ContextOf(interval.function, 0).never == interval.end)
-      interval.is_unknown = true;
+    if (!interval.is_blank) continue;
+    const RecordContext context = conventions.ContextOf(interval.function, 0);
+    if (context.never == interval.end || (interval.is_silent && context.silence_is_unknown)) interval.is_unknown = true;
   }
   if (notes != nullptr) conventions.Describe(notes);
   if (notes != nullptr) notes->has_clients = !client_numbers.contains({false, 0, ""});

@@ -221,9 +221,10 @@ class Wrapper {
 // Returns true if the map uses something that only records have.
 bool NeedsRecords(const FieldMap& map) {
   const auto has = [&](Role role) { return map.Has(role); };
-  return std::ranges::any_of(std::array{Role::kPair, Role::kOld, Role::kNew, Role::kPrevious, Role::kSuccess,
-                                        Role::kSwapped, Role::kFound, Role::kTimeout, Role::kDuration, Role::kSkip},
-                             has) ||
+  return std::ranges::any_of(
+             std::array{Role::kPair, Role::kOld, Role::kNew, Role::kPrevious, Role::kIfAbsent, Role::kSuccess,
+                        Role::kSwapped, Role::kFound, Role::kTimeout, Role::kDuration, Role::kSkip},
+             has) ||
          std::ranges::count(map.paths, Role::kClient, &FieldMap::Path::role) > 1 || !map.units.empty() ||
          map.HasOutcome("skip") || map.HasOutcome("mismatch");
 }

@@ -22,6 +22,9 @@ uint32_t RecordConventions::Add(const IntervalRecord& record) {
   function.ever_false |= record.false_flags;
   if (record.completion.type == Event::Type::kOk) function.ever_missing |= ~(record.true_flags | record.false_flags);
   function.is_ever_blank = function.is_ever_blank || record.is_blank;
+  function.is_ever_silent = function.is_ever_silent || record.is_silent;
+  function.is_ever_acknowledged = function.is_ever_acknowledged || record.is_acknowledged;
+  (record.has_old ? function.ever_has_old : function.ever_lacks_old) = true;
   if (!IsConditional(function.kind) && (record.true_flags & kOkFlag) != 0) ok_is_general_ = true;
   reads_nil_as_ok_ = reads_nil_as_ok_ || record.reads_nil_as_ok;
   is_padded_ = is_padded_ || record.is_padded;
@@ -51,6 +54,11 @@ bool RecordConventions::IsClear(const Function& function) {
                                      function.kind == OperationKind::kDequeue);
 }
 
+// Returns true if some records of the function say that they succeeded, and others say nothing.
+bool RecordConventions::HasSilentRecords(const Function& function) {
+  return function.is_ever_silent && function.is_ever_acknowledged && Omitted(function) == 0;
+}
+
 RecordContext RecordConventions::ContextOf(uint32_t function, uint32_t line) const {
   RecordContext context{
       .line = line, .ok_is_general = ok_is_general_, .reads_nil_as_ok = reads_nil_as_ok_, .is_padded = is_padded_};
@@ -60,6 +68,8 @@ RecordContext RecordConventions::ContextOf(uint32_t function, uint32_t line) con
       !of.has_nonzero_result && (writes_have_results_ || (of.kind == OperationKind::kAdd && of.has_output_object));
   if (!options_.missing_flag.value_or(!IsClear(functions_[function])))
     context.false_if_missing = Omitted(functions_[function]);
+  context.silence_is_unknown = options_.missing_flag == false && HasSilentRecords(of);
+  context.old_is_optional = of.kind == OperationKind::kWrite && of.ever_has_old && of.ever_lacks_old;
   if (options_.last_return_is_timeout == true) context.never = last_end_;
   return context;
 }
@@ -76,6 +86,11 @@ void RecordConventions::Describe(HistoryFile* file) const {
     file->doubts.push_back({"if a record without a flag such as \"ok\" succeeded", "--missing-flag=true",
                             "if it failed", "--missing-flag=false", options_,
                             has_flags ? Reading::Overturns::kEither : Reading::Overturns::kViolation});
+    file->doubts.back().other.missing_flag = false;
+  } else if (!options_.missing_flag && std::ranges::any_of(functions_, HasSilentRecords)) {
+    file->doubts.push_back({"if a record that lacks the others' status or result succeeded", "--missing-flag=true",
+                            "if its outcome is unknown", "--missing-flag=false", options_,
+                            Reading::Overturns::kViolation});
     file->doubts.back().other.missing_flag = false;
   }
   if (!options_.last_return_is_timeout && blank_begin_ && blank_begin_ < last_begin_) {

@@ -35,11 +35,14 @@ class RecordConventions {
     std::optional<OperationKind> kind;
     uint8_t ever_true = 0, ever_false = 0, ever_missing = 0;
     bool is_ever_blank = false;
+    bool is_ever_silent = false, is_ever_acknowledged = false;
+    bool ever_has_old = false, ever_lacks_old = false;
     bool has_nonzero_result = false, has_output_object = false;
   };
 
   static uint8_t Omitted(const Function& function);
   static bool IsClear(const Function& function);
+  static bool HasSilentRecords(const Function& function);
 
   const ReadOptions& options_;
   std::map<std::string, uint32_t, std::less<>> numbers_;

@@ -147,7 +147,7 @@ class Surveyor {
     // A text that a write returns may say that it failed, and a read's `result` of "timeout" may be no value.
     const bool is_open =
         (writes && !repeats) || (kind && field.column->is_flat && field.column->plain_name == "result" &&
-                                 StatusWord(datum.text) < OutcomeWord::kAbsent);
+                                 (StatusWord(datum.text) < OutcomeWord::kAbsent || Normalized(datum.text) == "error"));
     if (is_open || !HasDigit(datum.text)) NoteValue(field, PatternOf(fields, field), false, is_open);
   }
 

@@ -30,6 +30,7 @@ constexpr char kLegend[] =
 #   key                  the key; several such fields are its parts. A server or a replica is no part of it.
 #   input, output        the argument and the result; `value` is whichever the function has
 #   old, new             the values of a cas; a missing `old` is nil, so `cas` also covers a put-if-absent
+#   if-absent            a flag or a condition that makes a write a put-if-absent; an `old` makes it a cas
 #   previous             what a cas found and returned, if that alone tells its outcome: previous=cas.FIELD
 #   call, return         the start and the end; or one and a `duration`, each with a line "  unit=ms" (ns, us, s)
 #   outcome, error       a status, and a message that is empty after a success
@@ -65,7 +66,7 @@ constexpr char kSettings[] = R"(
 # Each cas that failed found another value, or none need have:
 # --failed-cas=fact
 # --failed-cas=dropped
-# An omitted flag such as "ok" is false, or it is true:
+# An omitted flag such as "ok" is false (and an omitted status unknown), or it means success:
 # --missing-flag=false
 # --missing-flag=true
 # An operation that ends at the greatest time with an empty output timed out, or it got a response:
