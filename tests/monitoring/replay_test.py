@@ -65,6 +65,7 @@ class ReplayTest(unittest.TestCase):
         address = (member.host, cluster.addresses.next_port())
         member.flags.update({'zookeeper-client-address': member.host, 'zookeeper-client-port': str(address[1])})
         cluster.start()
+        self.assertTrue(member.settle())
         path = '/' + SECRET
         with Connection(address) as connection:
             self.assertTrue(connection.connect())
@@ -106,7 +107,7 @@ class ReplayTest(unittest.TestCase):
                 time.sleep(0.1)
             member.kill()
         text = headline(cluster)
-        self.assertRegex(text, rf'Likely cause.*\({member.name}\) was full or failed.*Input/output')
+        self.assertRegex(text, rf'the disk of member \S+ \({member.name}\) was full or failed.*Input/output')
         self.assertNotIn('down, paused or cut off', text)
 
     def test_calls_that_fail_while_the_recording_is_suspended_are_counted_after_it(self) -> None:
