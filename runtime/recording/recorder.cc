@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <mutex>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/arena.h"
 #include "runtime/recording/core_build.h"
@@ -23,6 +26,24 @@ namespace proto = traces::proto;
 constexpr size_t kNoteBytesMax = 1000;
 constexpr int kBatchInputs = 4096;
 constexpr uint64_t kBatchBytes = 1 << 20;  // A batch takes at most this much memory.
+constexpr size_t kUnwrittenMax = 256;
+
+// Adds `seconds` to the delay that LogNotes::Take states in the details of a line.
+LogNote Postponed(LogNote note, int64_t seconds) {
+  constexpr std::string_view kBefore = "logged: ", kAfter = "s earlier";
+  const size_t end = note.details.find(kAfter);
+  if (int64_t stated = 0; note.details.starts_with(kBefore) && end != std::string::npos &&
+                          absl::SimpleAtoi(note.details.substr(kBefore.size(), end - kBefore.size()), &stated)) {
+    note.details.replace(kBefore.size(), end - kBefore.size(), std::to_string(stated + seconds));
+  } else {
+    note.details = absl::StrCat("logged: ", seconds, "s earlier", note.details.empty() ? "" : "; ", note.details);
+  }
+  return note;
+}
+
+bool IsReport(const proto::Record& record) {
+  return record.has_note() && record.note().kind() == proto::NOTE_KIND_OTHER;
+}
 
 }  // namespace
 
@@ -36,8 +57,23 @@ struct Recorder::Batch {
 
 // Progress tells the event loop's thread how far the background thread has written.
 struct Recorder::Progress {
+  // Keeps what `records` say of the member's log and calls, which often explains why they could not be written.
+  void KeepUnwritten(std::span<proto::Record* const> records) {
+    const std::lock_guard lock(mutex);
+    for (const proto::Record* record : records) {
+      if (IsReport(*record) && unwritten.size() < kUnwrittenMax) unwritten.push_back(record->note());
+    }
+  }
+  std::vector<proto::Note> TakeUnwritten() {
+    const std::lock_guard lock(mutex);
+    std::ranges::stable_sort(unwritten, {}, &proto::Note::now_micros);
+    return std::exchange(unwritten, {});
+  }
+
   std::atomic<uint64_t> files_begun{0};
   std::atomic<uint64_t> file_bytes{0};  // Holds the size of the current file.
+  std::mutex mutex;                     // Guards `unwritten`.
+  std::vector<proto::Note> unwritten;
 };
 
 void FillNote(const Clock& clock, proto::NoteKind kind, NodeId peer, std::string_view words, proto::Note& note) {
@@ -69,18 +105,23 @@ Recorder::~Recorder() {
 RingWriter::Job Recorder::TakeBatch() {
   return [batch = std::shared_ptr<Batch>(std::move(batch_)), progress = progress_](Ring& ring) {
     std::string bytes;
-    if (batch->begins_file != 0) {
-      if (absl::Status status = ring.BeginFile(); !status.ok()) return status;
+    std::span<proto::Record* const> rest = batch->records;
+    absl::Status status = batch->begins_file != 0 ? ring.BeginFile() : absl::OkStatus();
+    if (status.ok() && batch->begins_file != 0) {
       batch->records.front()->mutable_header()->mutable_recording()->set_file(ring.file_number());
       bytes = traces::FirstLine();
       progress->file_bytes = 0;
       progress->files_begun = batch->begins_file;
     }
-    for (const proto::Record* record : batch->records) {
-      if (absl::Status status = traces::AppendFrame(*record, &bytes); !status.ok()) return status;
+    // Each report ends a write, so after a failed one, no report in `rest` is whole on the disk.
+    for (size_t count = 0; status.ok() && count < rest.size();) {
+      status = traces::AppendFrame(*rest[count], &bytes);
+      if (!status.ok() || (!IsReport(*rest[count++]) && count < rest.size())) continue;
+      status = ring.Append(std::exchange(bytes, {}));
+      progress->file_bytes = ring.file_bytes();
+      if (status.ok()) rest = rest.subspan(std::exchange(count, 0));
     }
-    absl::Status status = ring.Append(bytes);
-    progress->file_bytes = ring.file_bytes();
+    progress->KeepUnwritten(rest);
     return status;
   };
 }
@@ -159,6 +200,7 @@ void Recorder::Write() {
 }
 
 void Recorder::OnSuspended() {
+  if (batch_ != nullptr) progress_->KeepUnwritten(batch_->records);
   batch_ = nullptr;
   inputs_ = nullptr;
   answers_ = nullptr;
@@ -172,6 +214,14 @@ void Recorder::TryAgain(const State& state) {
   if (!why.has_value()) return;
   BeginFile(state);
   Note(proto::NOTE_KIND_RECORDING_LOST, kNoNode, *why);
+  if (!status().ok()) return;
+  // The notes keep the time of their first attempt only in their text, because a recording's time never goes back.
+  const int64_t now_micros = clock_.ReadMonotonic().micros;
+  for (const proto::Note& note : progress_->TakeUnwritten()) {
+    const std::optional<LogNote> logged = LogNote::FromText(note.words());
+    const int64_t seconds = (now_micros - note.now_micros()) / 1'000'000;
+    Note(proto::NOTE_KIND_OTHER, kNoNode, logged.has_value() ? Postponed(*logged, seconds).ToText() : note.words());
+  }
 }
 
 void Recorder::OnStorage(const absl::Status& status) {

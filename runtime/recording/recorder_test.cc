@@ -230,5 +230,23 @@ TEST_F(RecorderTest, AnErrorThatIsLoggedDuringASuspensionIsRecordedAfterIt) {
   EXPECT_TRUE(disk_.Content(disk_.Paths().back()).contains("logs an error: the disk smokes -- logged: 1s earlier"));
 }
 
+TEST_F(RecorderTest, ReportsWhoseWriteHasFailedAreRecordedOnceAfterwards) {
+  Begin(1 << 20);
+  TakeMany(300);
+  recorder_->Log({true, "the disk smokes"});
+  recorder_->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, "refused 3 calls: smoke");
+  faults_.write = absl::InternalError("broken");
+  TakeMany(2'500);
+  faults_.write = absl::OkStatus();
+  TakeMany(2'000);
+  End();
+  std::string all;
+  for (const std::string& path : disk_.Paths()) all += disk_.Content(path);
+  for (const char* words : {"logs an error: the disk smokes -- logged: 3s earlier", "refused 3 calls: smoke"}) {
+    EXPECT_TRUE(all.contains(words)) << words;
+    EXPECT_EQ(all.find(words), all.rfind(words)) << words;
+  }
+}
+
 }  // namespace
 }  // namespace lockstep::runtime
