@@ -26,6 +26,8 @@ absl::StatusOr<Url> ParseUrl(const std::string& text) {
   } else {
     return absl::InvalidArgumentError(absl::StrCat("'", text, "' is no http://, https://, unix:// or unixs:// URL"));
   }
+  // The message leaves the URL out, because errors are logged and recorded.
+  if (rest.contains('@')) return absl::InvalidArgumentError("a URL cannot have a user name or a password: remove them");
   if (rest.ends_with('/')) rest.remove_suffix(1);
   const size_t colon = rest.rfind(':');
   const std::string_view port = colon == std::string_view::npos ? "" : rest.substr(colon + 1);

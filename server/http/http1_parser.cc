@@ -70,6 +70,8 @@ class BeastParser final : public Http1Parser, private http::basic_parser<kIsRequ
   absl::Status ParseHead(std::string_view& input) {
     // Some clients send an empty line after a body (RFC 9112, section 2.2).
     while (input.starts_with("\r\n")) input.remove_prefix(2);
+    // A TLS handshake has no end of a head to wait for.
+    if (input.starts_with('\x16')) return absl::InvalidArgumentError("this port has no TLS, so use http://");
     const size_t bytes = HeadBytes(input.substr(0, limits_.head_bytes_max));
     if (bytes == std::string_view::npos) {
       if (input.size() < limits_.head_bytes_max) return absl::OkStatus();

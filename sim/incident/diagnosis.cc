@@ -267,8 +267,12 @@ void Diagnosis::Finish() {
   for (auto& [key, trouble] : std::exchange(refusals_, {})) Close(std::move(trouble));
   causes_ = FindCauses(std::move(observed_), unit_micros_);
   for (Trouble& cause : causes_) {
-    if (cause.detail.empty() && end_micros_ - cause.period.until_micros < unit_micros_ / 2)
+    const bool lasts = end_micros_ - cause.period.until_micros < unit_micros_ / 2;
+    if (lasts && cause.detail.empty()) {
       cause.detail = "the recordings end there, so it may have gone on";
+    } else if (lasts && !views_[cause.member].end.empty() && cause.detail == views_[cause.member].end) {
+      cause.detail += "; the recordings end there, and only its log shows a start that failed";
+    }
     if (cause.kind != TroubleKind::kStalledDisk && cause.kind != TroubleKind::kDiskError) continue;
     cause.has_cost_leadership = std::ranges::any_of(views_[cause.member].resignations, [&](int64_t micros) {
       return micros >= cause.period.from_micros - unit_micros_ && micros <= cause.period.until_micros;

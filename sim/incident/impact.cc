@@ -153,6 +153,8 @@ Impact::Headline Impact::Summarize(const Diagnosis& diagnosis, const Coverage& c
   std::string unseen = coverage.Text(names, unit);
   if (has_refused || std::ranges::any_of(causes, [](const Trouble& t) { return t.kind <= TroubleKind::kUnreachable; }))
     unseen += " Requests that reached no member are not counted.";
+  if (std::ranges::contains(causes, TroubleKind::kPaused, &Trouble::kind))
+    unseen += " A paused member sees neither how long a request has waited, nor whether its client gave up.";
 
   Headline headline;
   headline.is_partial = !unseen.empty() || !background.early_ends.empty();

@@ -3,6 +3,7 @@
 import json
 import os
 import resource
+import signal
 import socket
 import subprocess
 import time
@@ -58,6 +59,34 @@ class ReplayTest(unittest.TestCase):
         self.assertRegex(text, r'^27 of \d+ requests failed \(etcdserver: user name is empty')
         self.assertRegex(text, r'Likely causes.* refused 21 requests during [^(]*\(etcdserver: user name is empty\)')
         self.assert_no_secret(cluster)
+
+    def test_refusals_that_are_no_errors_of_a_call_are_counted(self) -> None:
+        cluster = FaultyCluster(self, ['memory']).start()
+        member = cluster.members[0]
+        for _ in range(3):
+            revision = put(member)['header']['revision']
+        self.assertIn('header', member.call('kv/compaction', {'revision': revision}))
+        with self.assertRaisesRegex(AssertionError, 'ended a watch'):
+            next(member.watch({'key': encode('k'), 'start_revision': 1}))
+        self.assertNotIn('TTL', member.call('lease/keepalive', {'ID': 5})['result'])
+        with socket.create_connection((member.host, member.port), timeout=30) as connection:
+            connection.sendall(b'\x16\x03\x01')
+            self.assertIn(b' 400 ', connection.recv(100))
+        text = headline(cluster)
+        self.assertRegex(text, r'^3 of \d+ requests failed')
+        for reason in 'has been compacted', 'lease not found', 'HTTP status 400':
+            self.assertIn(reason, text)
+
+    def test_a_paused_member_does_not_vouch_for_its_clients(self) -> None:
+        cluster = FaultyCluster(self).start()
+        member, leader = cluster.follower(), cluster.leader()
+        member.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(member.process.send_signal, signal.SIGCONT)
+        time.sleep(5)
+        member.process.send_signal(signal.SIGCONT)
+        for each in leader, member:
+            each.call_until_answered('kv/put', {'key': encode('k')})
+        self.assertIn('A paused member sees neither', headline(cluster))
 
     def test_zookeepers_refusals_are_counted_and_its_ordinary_errors_are_not(self) -> None:
         cluster = FaultyCluster(self, ['memory'])

@@ -241,6 +241,7 @@ void LeaseService::Reply(const Renewal& renewal, int64_t revision, int64_t ttl_s
   etcdserverpb::LeaseKeepAliveResponse response;
   response.set_id(renewal.lease);
   response.set_ttl(ttl_seconds);
+  if (ttl_seconds <= 0) keeper.call->OnRefused(StatusOf(kvsm::Error::kLeaseNotFound));
   keeper.call->Send(revision, response);
   if (--keeper.open == 0 && keeper.half_closed) keeper.call->Finish({});
 }

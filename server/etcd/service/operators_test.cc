@@ -326,6 +326,8 @@ TEST_F(OperatorsTest, MembersAreAddedPromotedAndRemoved) {
     add.set_peerurls(0, "http://127.0.0.1:" + port);
     EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: given member URLs are invalid");
   }
+  add.set_peerurls(0, "http://user:password@127.0.0.1:2384");
+  EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: given member URLs are invalid");
   add.set_peerurls(0, "http://127.0.0.1:2381");
   EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: Peer URLs already exists");
   add.set_peerurls(0, "http://127.0.0.1:2384");
