@@ -215,6 +215,9 @@ void Excerpt::AddCue(const Happened& happened) {
     Event event = Named(recorded.input.event);
     if (auto* receive = std::get_if<input::Receive>(&event)) {
       cue.message = std::move(receive->message);
+    } else if (std::holds_alternative<input::WriteFailed>(event)) {
+      cue.lines = {ScenarioLine(Verb::kWrite, cue.node.number)};
+      cue.lines[0].settings["fails"] = "";
     } else if (!IsImpliedByStanding(event) &&
                (!std::holds_alternative<input::Read>(event) || ++requests_ <= kRequestsKept)) {
       transcriber_.OnStep({0, 0, cue.node, Input{std::move(event), {}}, EffectSink(), 0, state});

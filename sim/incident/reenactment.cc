@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <utility>
 #include <variant>
@@ -18,6 +19,8 @@ namespace {
 
 // Replication to one server is abandoned after this many round trips that add nothing to its log.
 constexpr int kIdleRoundsMax = 8;
+// A duplicate of a message is looked for among this many of the following events.
+constexpr size_t kDuplicateCuesMax = 256;
 
 using Wanted = std::function<bool(const Message&)>;
 
@@ -113,8 +116,8 @@ class Reenactment {
     }
   }
 
-  // Delivers the oldest wanted message on the link. Returns false if there is none.
-  bool Deliver(uint32_t from, uint32_t to, const Wanted& wanted) {
+  // Delivers the oldest wanted message on the link. Returns false if there is none. With `keeps`, a copy stays.
+  bool Deliver(uint32_t from, uint32_t to, const Wanted& wanted, bool keeps = false) {
     const std::vector<const Message*> link = stage_.OnTheirWay(from, to, "");
     const auto found = std::ranges::find_if(link, [&](const Message* message) { return wanted(*message); });
     if (found == link.end()) return false;
@@ -123,6 +126,7 @@ class Reenactment {
                                     [&](const Message* other) { return other->body.index() == message.body.index(); });
     Directive line = ScenarioLine(Verb::kDeliver, from, static_cast<uint64_t>(rank), KindName(message.body));
     line.nodes.push_back(to);
+    if (keeps) line.settings["keep"] = "";
     line.like = std::make_shared<const Message>(message);
     return Do(line);
   }
@@ -210,9 +214,11 @@ class Reenactment {
     const uint32_t from = message.source.number;
     const uint32_t to = message.dest.number;
     const Wanted wanted = [&message](const Message& other) { return StandsFor(other, message); };
-    if (Deliver(from, to, wanted)) return;
+    const bool arrives_again = std::ranges::contains(
+        cast_.cues | std::views::drop(next_cue_) | std::views::take(kDuplicateCuesMax), message, &Cue::message);
+    if (Deliver(from, to, wanted, arrives_again)) return;
     Prompt(message);
-    Deliver(from, to, wanted);
+    Deliver(from, to, wanted, arrives_again);
   }
 
   // Makes the sender of a recorded message send it, if that takes no step that its own recording contradicts.

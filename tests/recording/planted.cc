@@ -28,7 +28,7 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr uint64_t kSeeds = 300;
+constexpr uint64_t kSeeds = 1000;
 constexpr int kExports = 3;  // Each way to export must give this many files.
 constexpr int64_t kScheduleMicros = 2'000'000;
 
