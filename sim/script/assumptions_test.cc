@@ -53,6 +53,7 @@ heartbeat 1
 settle
 partition 1 | 2 3
 timeout 2
+settle 2 3
 timeout 3
 settle 2 3
 read 1 x lease
