@@ -245,7 +245,8 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
     const int64_t micros = window.at.empty() ? finder.micros() : *when;
     const absl::StatusOr<std::string> purpose = WriteScenario(paths, micros, window.seconds, scenario);
     if (!purpose.ok()) {
-      return fail(absl::Status(purpose.status().code(), "no scenario file: " + std::string(purpose.status().message())));
+      return fail(
+          absl::Status(purpose.status().code(), "no scenario file: " + std::string(purpose.status().message())));
     }
     std::fprintf(json ? stderr : stdout, "Scenario: %s\n%s\n", scenario.c_str(), purpose->c_str());
   }

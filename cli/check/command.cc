@@ -432,8 +432,9 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
   }
   if (!arguments.model_file.empty() &&
       (certificate->count() + copy->count() > 0 || arguments.report || arguments.consistency)) {
-    std::fprintf(stderr,
-                 "lockstep check: --consistency, --certificate, --write and --report do not work with a declared model\n");
+    std::fprintf(
+        stderr,
+        "lockstep check: --consistency, --certificate, --write and --report do not work with a declared model\n");
     return kUnusable;
   }
   if (certificate->count() > 0 &&

@@ -50,7 +50,7 @@ class TcpListener final : public Listener {
   std::map<uint64_t, Handshake> handshaking_;
   uint64_t next_number_ = 1;
   uint32_t reported_waiting_ = 0;  // TcpOptions::paused has been told of this many connections in the backlog.
-  Timer pause_;  // This timer is set while accepting is paused.
+  Timer pause_;                    // This timer is set while accepting is paused.
   Timer sweep_;
   // These handshakes can advance. A step takes milliseconds, so each is a task of its own, or hundreds of them would
   // keep the loop from its heartbeats. The oldest goes first, so that some clients finish before all of them give up.
