@@ -25,11 +25,15 @@ using runtime::MemoryDisk;
 
 namespace {
 
-// Keeps the members that a forced start into `forced` leaves behind stopped, or lets them start again.
+bool DescendsFrom(const ClusterRecord& cluster, const ClusterRecord* ancestor) {
+  return cluster.parent != nullptr && (cluster.parent == ancestor || DescendsFrom(*cluster.parent, ancestor));
+}
+
+// Keeps the members that this or an earlier recovery has left behind stopped, or lets them start again.
 void HoldFormerMembers(const Context& context, const ClusterRecord& forced, bool holds) {
   for (Supervisor* const supervisor : context.supervisors) {
     Host& host = static_cast<Host&>(*supervisor);
-    if (host.cluster() != forced.parent) continue;
+    if (!DescendsFrom(forced, host.cluster())) continue;
     host.SetHeldDown(holds);
     if (holds) host.Stop();
   }

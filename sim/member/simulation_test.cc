@@ -161,6 +161,13 @@ TEST(MemberSimulationTest, OverwrittenEntriesOfEtcdAreNoGap) {
   EXPECT_EQ(Text(Simulate(DrawScenario(kSeed, {.stack = Stack::kMember, .revision = kScenarioRevision}), choices)), "");
 }
 
+// In this run, the members that a first forced start has left behind still have a leader at the second.
+TEST(MemberSimulationTest, AForcedStartSucceedsOnceAllEarlierClustersAreStopped) {
+  constexpr uint64_t kSeed = 315864421439;
+  Choices choices = Choices::Seeded(kSeed);
+  EXPECT_EQ(Text(Simulate(DrawScenario(kSeed, {.stack = Stack::kMember, .revision = kScenarioRevision}), choices)), "");
+}
+
 TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
   struct Case {
     std::vector<Fault> faults;
