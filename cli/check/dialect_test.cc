@@ -129,7 +129,7 @@ TEST(DialectTest, NoWrongVerdictAndOneEditLeadsToTheRightOne) {
   const auto setting = [](const char* name, uint64_t otherwise) {
     return std::getenv(name) == nullptr ? otherwise : std::strtoull(std::getenv(name), nullptr, 10);
   };
-  const uint64_t first = setting("FIRST_DIALECT", 0), count = setting("DIALECTS", 1000);
+  const uint64_t first = setting("FIRST_DIALECT", 0), count = setting("DIALECTS", 2000);
   uint64_t valid = 0, without_map = 0;
   std::map<std::string, int> failures;
   for (uint64_t seed = first; seed < first + count; ++seed) {

@@ -162,6 +162,19 @@ std::vector<std::string> MapFile(const std::string& text) {
   return {"--map=" + path};
 }
 
+TEST(DoubtsTest, ACounterexampleHoldsUnderEveryReading) {
+  // If the write of 5, which has no status, was lost, the first read is right. The last read is wrong in any case.
+  const std::string put = "'op':'put','value':", ok = ",'status':'ok'", get = "'op':'get','value':4";
+  const Printed common = CheckTexts({InTurn({put + "4" + ok, put + "5", get + ok, put + "6" + ok, get + ok})});
+  EXPECT_EQ(common.status, 1);
+  EXPECT_THAT(common.text, testing::AllOf(HasSubstr("write 6"), Not(HasSubstr("write 5"))));
+  // One of the two exchanges is impossible, and only whether "4" equals 4 says which.
+  const std::string cas = "'op':'cas','old':'4','new':4,'output':";
+  const Printed none = CheckTexts({InTurn({put + "4", cas + "true", cas + "false", get})});
+  EXPECT_EQ(none.status, 1);
+  EXPECT_THAT(none.text, testing::AllOf(HasSubstr("not the same one"), Not(HasSubstr("impossible"))));
+}
+
 TEST(MapTest, APassSaysIfNoReadCouldFail) {
   const std::string lost = InTurn({"'tag':'a','op':'put','value':4", "'tag':'b','op':'get','value':null"});
   EXPECT_THAT(CheckTexts({lost}, {"--map=key=tag"}).text, HasSubstr("no read could have failed"));
