@@ -172,6 +172,7 @@ Column& FieldFinder::ChildOf(Column& parent, std::string_view name, uint32_t val
   column.path = &parent == &root_ ? column.name : parent.path + "." + column.name;
   column.plain_name = Normalized(column.name);
   column.documented = LookUpName(column.plain_name, parent.holds, layout_);
+  column.unit = UnitInName(column.name);
   column.is_flat = parent.holds == Part::kRecord;
   if (column.is_flat) column.holds = PartNamed(column.plain_name);
   AddEntries(paths_, column);

@@ -28,6 +28,7 @@ struct Column {
   std::string path, name;
   std::string plain_name;  // This is the normalized name.
   DocumentedName documented;
+  double unit = 0;                 // The name states this unit of time, in nanoseconds, or none if it is 0.
   std::vector<Entry> entries;      // The map gives these roles.
   bool has_entries_below = false;  // If true, a path of the map leads into the field.
   bool is_flat = false;            // If true, the field is in the record itself, and not in an inner object.

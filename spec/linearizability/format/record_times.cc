@@ -69,7 +69,7 @@ double UnitOf(const Fields& fields, const Field& field, const FieldMap& map) {
       (datum.kind != Datum::Kind::kText || datum.text.find_first_not_of("0123456789.-+eE") == std::string_view::npos);
   if (!is_number) return 1;
   const double unit = MappedUnit(*field.column, map);
-  return unit != 0 ? unit : UnitInName(field.column->name);
+  return unit != 0 ? unit : field.column->unit;
 }
 
 void Clocks::Add(const Fields& fields, const FieldMap& map) {

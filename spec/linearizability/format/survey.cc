@@ -165,7 +165,6 @@ class Surveyor {
       std::string example = ExampleOf(*fields.data, field.value);
       if (!std::ranges::contains(entry.examples, example)) entry.examples.push_back(std::move(example));
     }
-    const std::optional<OperationKind> kind = KindOf(fields.function);
     if (returns && (field.role == Role::kOutput || field.role == Role::kFound)) NoteResult(fields, field);
     if (field.role <= Role::kDuration && !Spelling(datum).empty()) {
       const double unit = UnitOf(fields, field, options_.map);
@@ -173,8 +172,8 @@ class Surveyor {
       if (field.role != Role::kDuration && unit != 0) units_.try_emplace(unit, entry.path);
       entry.needs_unit = MappedUnit(*field.column, options_.map) == 0 && (unit != 1 || entry.has_numbers);
     } else if (field.role == Role::kOp) {
-      const bool is_known =
-          kind || fields.function == "drain" || (options_.functions != nullptr && !fields.function.empty());
+      const bool is_known = KindOf(fields.function) || fields.function == "drain" ||
+                            (options_.functions != nullptr && !fields.function.empty());
       NoteValue(field, fields.spelled_function, is_known, !is_known);
     } else if (field.role == Role::kPhase ||
                (returns && (field.role == Role::kOutcome || field.role == Role::kError))) {
