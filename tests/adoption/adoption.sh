@@ -98,7 +98,11 @@ small_simulator_agrees() {
   seed_results ./run >"$folder/small" && seed_results "$folder/installed/bin/lockstep" | diff - "$folder/small"
 }
 # Succeeds if the directory $1 has README.md and every file of docs/, unchanged.
-has_manual() { cmp README.md "$1/README.md" && diff -r --exclude=BUILD.bazel docs "$1/docs"; }
+has_manual() {
+  local models=spec/linearizability/declared/examples
+  cmp README.md "$1/README.md" && diff -r --exclude=BUILD.bazel docs "$1/docs" && diff -r "$models" "$1/$models" &&
+    [[ -x $1/examples/starter/adapter.py ]]
+}
 packages_have_manual() {
   local name
   for name in lockstep lockstepd liblockstep-dev; do

@@ -4,7 +4,7 @@
     manual.py ROOT DESTINATION
 
 Copies README.md and docs/ from the tree at ROOT, and every file that they link to, directly or through other pages.
-Files keep their relative paths. A link to a directory copies that directory's README.md, if it has one.
+Files keep their relative paths. A link to a directory copies its README.md, or without one, its files.
 """
 
 import pathlib
@@ -38,10 +38,12 @@ def copy_manual(root: pathlib.Path, destination: pathlib.Path) -> None:
         target = destination / source.relative_to(root)
         if source.is_dir():
             target.mkdir(parents=True, exist_ok=True)
-            pending.extend(source.glob("README.md"))
+            files = [path for path in source.iterdir() if path.is_file()]
+            pending.extend([source / "README.md"] if source / "README.md" in files else files)
             continue
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(source, target)
+        target.chmod(0o755 if source.stat().st_mode & 0o100 else 0o644)
         if source.suffix == ".md":
             pending.extend(linked_paths(source))
 
