@@ -42,8 +42,11 @@ struct OwnReport {
   std::vector<Order> orders;         // A linearizable history has an order for each independent part.
   std::optional<OperationId> stuck;  // The response of this operation is impossible. It may be known without `impasse`.
   std::optional<DescribedImpasse> impasse;
-  std::vector<ReportLine> lines;  // These explain a violation.
+  std::vector<ReportLine> lines;  // These explain a violation, or the lack of a verdict.
 };
+
+// This line stands in place of an impasse that was not found.
+inline constexpr char kNoImpasse[] = "the longest order that works is not shown, because it took too long to find";
 
 // Returns the last few steps of the order with the states that they leave, and then the impossible operation.
 std::vector<ReportLine> ExplainImpasse(const DescribedImpasse& impasse, const Labeler& label);

@@ -203,6 +203,11 @@ OwnReport internal::ReportOwn(std::span<const Span> spans, const OwnVerdict& ver
                               const std::function<std::string(uint32_t)>& describe) {
   OwnReport report{.label = std::move(label)};
   if (verdict.verdict == Verdict::kLinearizable) report.orders = {verdict.order};
+  if (verdict.verdict == Verdict::kUnknown) {
+    report.lines = {{verdict.error.ok() ? "no verdict: the search ran out of steps or memory; pass Check a larger "
+                                          "Budget, partition the history, or complete more of its operations"
+                                        : absl::StrCat("no verdict: ", verdict.error.message())}};
+  }
   if (verdict.verdict != Verdict::kNotLinearizable) return report;
   if (verdict.event == kNever) {
     report.lines = {{"no order explains all results"}};
@@ -214,6 +219,7 @@ OwnReport internal::ReportOwn(std::span<const Span> spans, const OwnVerdict& ver
   report.lines = {{absl::StrCat("no order explains the results up to that of operation ", stuck)}};
   if (!verdict.impasse.has_value()) {
     report.lines.push_back({numbered(stuck), stuck});
+    report.lines.push_back({kNoImpasse});
     return report;
   }
   report.impasse = DescribeStates(spans, *verdict.impasse, states, describe);

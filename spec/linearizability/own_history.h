@@ -133,7 +133,7 @@ class OwnHistory {
     return internal::CheckOwn(spans_, Keys(), states, budget);
   }
 
-  // Returns why the history is not linearizable, or "" for another verdict. States, operations and results appear as
+  // Returns why the history is not linearizable or has no verdict, or else "". States, operations and results appear as
   // their operator<< prints them, if they have one. Requires: Check returned `verdict` for this history as it is now.
   std::string Explain(const OwnVerdict& verdict) const { return JoinLines(Report(verdict).lines); }
 

@@ -211,6 +211,19 @@ TEST(OwnHistoryTest, ExplainsAViolationOfTypesThatCannotBePrinted) {
             "to see states, operations and results here, define operator<< for their types\n");
 }
 
+TEST(OwnHistoryTest, SaysWhyThereIsNoVerdictOrNoOrder) {
+  DialHistory history;
+  for (int i = 0; i < 8; ++i) history.Invoke({.by = 1});
+  history.Complete(history.Invoke({.by = 0}), -1);
+  const OwnVerdict unknown = history.Check({.steps = 1});
+  ASSERT_EQ(unknown.verdict, Verdict::kUnknown);
+  EXPECT_TRUE(history.Explain(unknown).starts_with("no verdict: the search ran out of steps or memory"));
+  OwnVerdict violation = history.Check();
+  ASSERT_EQ(violation.verdict, Verdict::kNotLinearizable);
+  violation.impasse.reset();
+  EXPECT_TRUE(history.Explain(violation).contains(kNoImpasse));
+}
+
 TEST(OwnHistoryTest, PartitionsAreCheckedSeparately) {
   OwnHistory<Bank, Debit, int> history;
   for (int i = 0; i < 40; ++i) history.Invoke({"account " + std::to_string(i), 1});

@@ -248,6 +248,7 @@ void Explain(const DeclaredModel& model, const Matcher& matcher, const History& 
                                  " of line ", history.invoke_line(stuck))}};
   if (!longest.has_value()) {
     report->lines.push_back({placed(stuck), stuck});
+    report->lines.push_back({kNoImpasse});
     return;
   }
   std::ranges::move(ExplainImpasse(longest->impasse, placed), std::back_inserter(report->lines));
