@@ -295,6 +295,8 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
              "The value of a flag such as \"ok\" in the records that omit it");
   add_choice("--last-return", &read->last_return_is_timeout, "timeout", "response",
              "What it means if a record ends at the file's greatest time with an empty output");
+  add_choice("--duration", &read->duration_is_rounded_down, "rounded-down", "exact",
+             "Whether a duration that is a whole number may have lost a fraction");
   add_choice("--key-types", &read->key_types_differ, "distinct", "merged",
              "Whether keys that differ only in their type, such as 1 and \"1\", are two keys or one");
   add_choice(
@@ -333,9 +335,9 @@ std::string ApplyOptionsOfMap(CLI::App& app, const std::vector<std::string>& lin
     CLI::Option* option = app.get_option_no_throw(line.substr(0, equals));
     if (option == nullptr || equals == line.size() ||
         !linearizability::format::IsOneOf(
-            option->get_name(),
-            {"--model", "--initial", "--nil-read", "--failed-cas", "--order", "--ties", "--missing-result",
-             "--missing-flag", "--missing-key", "--last-return", "--key-types", "--value-types", "--drain"}))
+            option->get_name(), {"--model", "--initial", "--nil-read", "--failed-cas", "--order", "--ties",
+                                 "--missing-result", "--missing-flag", "--missing-key", "--last-return", "--duration",
+                                 "--key-types", "--value-types", "--drain"}))
       return absl::StrCat("--map: cannot use ", OneLine(line), "; a map may override a default, as in --initial=0");
     if (option->count() != 0) continue;
     try {

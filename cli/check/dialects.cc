@@ -204,7 +204,7 @@ class Writer {
         {"unknown", Pick({"context deadline exceeded", "get @: i/o timeout", "lost contact with 10.0.0.1:2379",
                           "node not found", Word()})},
         {"absent", Pick({"rpc error: code = NotFound desc = @", "no such key: @", "'@'", "connect miss", Word()})}};
-    out_.settings = {"--nil-read=value", "--missing-flag=true", "--last-return=response"};
+    out_.settings = {"--nil-read=value", "--missing-flag=true", "--last-return=response", "--duration=exact"};
     if (absence_ >= kOutcome) out_.settings.insert("--missing-result=nil");
     if (absence_ == kZero) out_.settings.insert(has_text_values_ ? "nil=\"\"" : "nil=0");
     for (const std::string function : {"read", "write", "cas", "delete"}) {

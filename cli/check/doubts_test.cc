@@ -175,6 +175,61 @@ TEST(DoubtsTest, ACounterexampleHoldsUnderEveryReading) {
   EXPECT_THAT(none.text, testing::AllOf(HasSubstr("not the same one"), Not(HasSubstr("impossible"))));
 }
 
+TEST(DoubtsTest, AMarkerOfAnAbsentKeyIsNoViolation) {
+  for (const std::string marker : {"-1", "'(nil)'", "'NOT_FOUND'", "'-'"}) {
+    const std::string put = "'op':'put','value':4", get = "'op':'get','value':" + marker;
+    const Printed before = CheckTexts({InTurn({get, put, "'op':'get','value':4"})});
+    EXPECT_EQ(before.status, 3) << before.text;
+    EXPECT_THAT(before.text, HasSubstr("nil="));
+    EXPECT_EQ(StatusOf({InTurn({get, put, "'op':'get','value':4"})}, {"--nil-read=value"}), 1) << marker;
+    EXPECT_EQ(StatusOf({InTurn({put, get})}), 1) << marker;
+  }
+  EXPECT_EQ(StatusOf({InTurn({"'op':'get','value':7", "'op':'put','value':4"})}), 1);
+}
+
+TEST(DoubtsTest, ADurationMayHaveBeenRoundedDown) {
+  const auto read_at = [](const char* start) {
+    return absl::StrCat("op,value,start_us,duration_ms\nput,4,0,1\nput,5,3000,1\nget,4,", start, ",1\n");
+  };
+  EXPECT_THAT(CheckTexts({read_at("4900")}).text, HasSubstr("--duration=exact, or --duration=rounded-down"));
+  EXPECT_EQ(StatusOf({read_at("4900")}), 3);
+  EXPECT_EQ(StatusOf({read_at("4900")}, {"--duration=exact"}), 1);
+  EXPECT_EQ(StatusOf({read_at("4900")}, {"--duration=rounded-down"}), 0);
+  EXPECT_EQ(StatusOf({read_at("5100")}), 1);
+}
+
+TEST(DoubtsTest, AZeroOfATryLockIsNoToken) {
+  const auto second_gets = [](const std::string& result) {
+    return InTurn(
+        {"'client':1,'op':'lock','result':1", "'client':2,'op':'lock','result':" + result, "'client':1,'op':'unlock'"});
+  };
+  EXPECT_THAT(CheckTexts({second_gets("0")}).text, HasSubstr("--map swapped=lock.result"));
+  EXPECT_EQ(StatusOf({second_gets("0")}), 3);
+  EXPECT_EQ(StatusOf({second_gets("0")}, {"--map=swapped=lock.result"}), 0);
+  EXPECT_EQ(StatusOf({second_gets("1")}, {"--map=swapped=lock.result"}), 1);
+}
+
+TEST(MapTest, TheFirstMapHasAllQuestionsAboutCommandsAndEnds) {
+  const Printed printed = CheckTexts({"start,end,cmd,reply\n1,2,SET k 4,OK\n3,-,SET k 5,(lost)\n"});
+  EXPECT_EQ(printed.status, 3);
+  EXPECT_THAT(printed.text, testing::AllOf(HasSubstr("op=cmd.0"), HasSubstr("  ?=(lost)\n"), HasSubstr("  ?=-\n")));
+}
+
+TEST(MapTest, ListsByClientAndCountersInQuotesAreReadAsTheirErrorsAdvise) {
+  const std::pair<std::string, std::string> cases[] = {
+      {"{'by':{'a':[{'op':'put','value':4,'start':1,'end':2},{'op':'get','value':@,'start':5,'end':6}],'none':[],"
+       "'b':[{'op':'put','value':5,'start':3,'end':4}]},'seed':7}",
+       "--map=records=by.*"},
+      {InTurn({"'op':'incr','arg':'4'", "'op':'incr','arg':'1'", "'op':'get','result':'@'"}), "--value-types=merged"}};
+  for (const auto& [text, option] : cases) {
+    for (const auto& [read, status] : {std::pair("5", 0), std::pair("4", 1)}) {
+      const std::string file = absl::StrReplaceAll(text, {{"@", read}});
+      EXPECT_THAT(CheckTexts({file}).text, HasSubstr(option.substr(option.find('=') + 1)));
+      EXPECT_EQ(StatusOf({file}, {option}), status) << file;
+    }
+  }
+}
+
 TEST(MapTest, APassSaysIfNoReadCouldFail) {
   const std::string lost = InTurn({"'tag':'a','op':'put','value':4", "'tag':'b','op':'get','value':null"});
   EXPECT_THAT(CheckTexts({lost}, {"--map=key=tag"}).text, HasSubstr("no read could have failed"));
@@ -226,6 +281,15 @@ TEST(MapTest, DescribesTheShapesOfLogs) {
       {InTurn({"'op':'get','good':false", "'op':'get','good':true,'value':'-'", "'op':'put','value':4,'good':true",
                "'op':'put','value':5,'good':true", "'op':'get','good':false", "'op':'get','good':true,'value':@"}),
        "nil=-\nsuccess=good\n  fail=false\n"},
+      {"start\tend\tcmd\treply\n1\t2\tGET k\t(nil)\n3\t4\tSET k 4 NX\tOK\n5\t6\tSET k 9 NX\t(nil)\n7\t8\tSET k 5\tOK\n"
+       "9\t10\tSET j 4\t(timeout)\n11\t12\tGET k\t@\n",
+       "op=cmd\nop=cmd.0\nkey=cmd.1\ninput=cmd.2\nif-absent=cmd.3\noutput=reply\n  absent=(nil)\n  "
+       "unknown=(timeout)\n"},
+      {InTurn(
+           {"'cmd':'put \\'a b\\' 4'", "'cmd':'put \\'a b\\' 5'", "'cmd':'put a 4'", "'cmd':'get \\'a b\\'','res':@"}),
+       "op=cmd.0\nkey=cmd.1\ninput=cmd.2\n"},
+      {"op,value,start,end\nput,4,1,2\nput,9,1,-\nput,5,3,4\nput,8,3,N/A\nget,@,5,6\n",
+       "return=end\n  unknown=-\n  unknown=N/A\n"},
       // Release 0.4.0 printed this map.
       {"{'id':1,'s':'go','op':'put','value':4}{'id':1,'s':'bye'}{'id':2,'s':'go','op':'put','value':5}{'id':2,'s':'bye'"
        "}"

@@ -56,6 +56,10 @@ std::string JoinedKey(const Data& data, const std::vector<uint32_t>& parts) {
 // Converts a whole time to millionths. Returns -1, for "not told", if the result does not fit.
 int64_t InMillionths(int64_t time) { return time < 0 || time > INT64_MAX / 1'000'000 ? -1 : time * 1'000'000; }
 
+Kind KindAsRead(const Datum& datum, const ReadOptions& options) {
+  return options.unquotes_integers && datum.kind == Kind::kText && IntegerIn(datum.text) ? Kind::kInteger : datum.kind;
+}
+
 }  // namespace
 
 Assembler::Assembler(const Source& source, Format format, const ReadOptions& options)
@@ -365,7 +369,7 @@ absl::Status Assembler::ReadArgument(const Data& data, const Event& event, uint3
       break;
     case K::kAdd:
       if (absent) return needed("what is added");
-      if (data[value].kind != Kind::kInteger) evidence_.add_other = true;
+      if (KindAsRead(data[value], options_) != Kind::kInteger) evidence_.add_other = true;
       break;
     case K::kWrite:
       if (absent) return needed("what is written");
@@ -520,7 +524,7 @@ absl::Status Assembler::CheckRepeated(const Data& data, const Event& event, uint
 }
 
 void Assembler::NoteRead(const Data& data, uint32_t value) {
-  switch (data[value].kind) {
+  switch (KindAsRead(data[value], options_)) {
     case Kind::kNil:
       relevant_.nil_answered = true;
       break;

@@ -12,7 +12,20 @@
 namespace lockstep::linearizability::format {
 namespace {
 
-// A cell that is valid JSON has that value, an empty one is nil, and any other is a string.
+std::string_view CsvLineAt(std::string_view text, size_t at) {
+  constexpr size_t kLineBytesMax = 8192;
+  const std::string_view line = text.substr(at, kLineBytesMax);
+  return line.substr(0, line.find_first_of("\r\n"));
+}
+
+// Returns the offset of the first line after the one at `at` that has more than blanks and separators.
+size_t NextCsvLine(std::string_view text, size_t at, const std::string& separators) {
+  const size_t content = text.find_first_not_of(separators + "\r\n \t", text.find_first_of("\r\n", at));
+  return content == std::string_view::npos ? text.size() : text.find_last_of("\r\n", content) + 1;
+}
+
+}  // namespace
+
 void AddCell(const std::string& text, size_t offset, Data& data) {
   const std::string word = absl::AsciiStrToLower(text);
   if (text.empty() || IsOneOf(text, {"null", "nil", "None", "<nil>"})) return data.Add(Datum::Kind::kNil, offset);
@@ -35,20 +48,6 @@ void AddCell(const std::string& text, size_t offset, Data& data) {
   }
   data.Add(Datum::Kind::kText, offset, data.Keep(text));
 }
-
-std::string_view CsvLineAt(std::string_view text, size_t at) {
-  constexpr size_t kLineBytesMax = 8192;
-  const std::string_view line = text.substr(at, kLineBytesMax);
-  return line.substr(0, line.find_first_of("\r\n"));
-}
-
-// Returns the offset of the first line after the one at `at` that has more than blanks and separators.
-size_t NextCsvLine(std::string_view text, size_t at, const std::string& separators) {
-  const size_t content = text.find_first_not_of(separators + "\r\n \t", text.find_first_of("\r\n", at));
-  return content == std::string_view::npos ? text.size() : text.find_last_of("\r\n", content) + 1;
-}
-
-}  // namespace
 
 std::optional<CsvTable> CsvTable::WithHeaderAt(const Source& source, size_t begin, char separator) {
   CsvTable table(source, separator);
@@ -173,7 +172,7 @@ absl::Status CsvTable::ReadRow(size_t* at, Data& data) const {
   return absl::OkStatus();
 }
 
-absl::Status CsvTable::ReadRows(EventTaker& taker, const std::function<absl::Status(const Data&)>& take) const {
+absl::Status CsvTable::ReadRows(EventTaker& taker, const std::function<absl::Status(Data&)>& take) const {
   for (size_t i = 0; i < title_lines_; ++i) taker.Ignore("line before the header");
   Data data;
   for (size_t at = first_row_; at < source_->text().size();) {

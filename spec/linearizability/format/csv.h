@@ -18,6 +18,10 @@
 
 namespace lockstep::linearizability::format {
 
+// Appends the value of a cell to `data`. A cell that is valid JSON has that value, an empty one is nil, and any other
+// is a string.
+void AddCell(const std::string& text, size_t offset, Data& data);
+
 class CsvTable {
  public:
   // Returns the table if a header of at least three names is among the first lines from the offset `begin` on.
@@ -28,7 +32,7 @@ class CsvTable {
   // Errors: InvalidArgument with the position.
   absl::Status ReadRow(size_t* at, Data& data) const;
   // Hands each row to `take`, which may refuse it. Reports the title and each repeated header to `taker`.
-  absl::Status ReadRows(EventTaker& taker, const std::function<absl::Status(const Data&)>& take) const;
+  absl::Status ReadRows(EventTaker& taker, const std::function<absl::Status(Data&)>& take) const;
   size_t first_row() const { return first_row_; }
 
  private:

@@ -205,7 +205,9 @@ class Parser {
       if (op->revision == 0) report_->ignored.Add("missing revision of a response about a lease");
       return true;
     }
-    if (op->revision == 0) Fail(output, "a Revision of at least 1 in a successful response");
+    if (op->revision == 0)
+      Fail(output,
+           "a Revision of at least 1 in a successful response (for records of your own, pass --format=intervals)");
     return true;
   }
 

@@ -159,7 +159,7 @@ uint32_t FieldOf(const Data& data, uint32_t map, std::string_view name) {
   return Event::kAbsent;
 }
 
-absl::Status AddEvent(const Source& source, const Data& data, FieldFinder& finder, EventTaker& taker, bool has_error) {
+absl::Status AddEvent(const Source& source, Data& data, FieldFinder& finder, EventTaker& taker, bool has_error) {
   if (data[0].kind != Kind::kMap) return source.Expected(data[0].offset, "an event, a map such as {:type :invoke ...}");
   const Fields& fields = finder.Find(data, 0);
   Event event;

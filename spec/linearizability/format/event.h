@@ -80,8 +80,7 @@ class FieldFinder;
 
 // Reads the object data[0] as an event, and hands it to `taker`. If `has_error` is true, the event has an error beside
 // its fields. Errors: InvalidArgument, with its place, where a field is missing or not what it must be; the taker's.
-absl::Status AddEvent(const Source& source, const Data& data, FieldFinder& finder, EventTaker& taker,
-                      bool has_error = false);
+absl::Status AddEvent(const Source& source, Data& data, FieldFinder& finder, EventTaker& taker, bool has_error = false);
 
 // Whoever wants a file's events, in its order. The base class drops them.
 class EventTaker {

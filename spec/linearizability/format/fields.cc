@@ -1,12 +1,15 @@
 #include "spec/linearizability/format/fields.h"
 
 #include <algorithm>
+#include <iomanip>
 #include <span>
+#include <sstream>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
+#include "spec/linearizability/format/csv.h"
 #include "spec/linearizability/format/custom_functions.h"
 #include "spec/linearizability/format/event_time.h"
 #include "spec/linearizability/format/numbers.h"
@@ -48,6 +51,22 @@ bool HoldsOutcome(const Column& column, const Datum& value) {
          StatusWord(value.text) <= OutcomeWord::kAbsent;
 }
 
+// Appends the list of the words of the text data[index], and returns its index. Each word is read like a cell of a
+// table.
+uint32_t AddWords(Data& data, uint32_t index) {
+  const size_t offset = data[index].offset;
+  std::istringstream text{std::string(data[index].text)};
+  const uint32_t list = data.Begin(Kind::kVector, offset);
+  int64_t count = 0;
+  for (std::string word; text >> std::quoted(word); ++count) {
+    const uint32_t item = data.size();
+    AddCell(word, offset, data);
+    data.at(item).cell = data.Keep(word);
+  }
+  data.End(list, count);
+  return list;
+}
+
 // Adds the entries of `paths` that name the column. A path that is spelled exactly overrules those that are not.
 void AddEntries(const std::vector<FieldMap::Path>& paths, Column& column) {
   const std::string plain = Normalized(column.path);
@@ -69,6 +88,7 @@ void AddEntries(const std::vector<FieldMap::Path>& paths, Column& column) {
     const size_t at = ("." + path).rfind("." + plain + ".");
     if (at == std::string::npos) continue;
     column.has_entries_below = true;
+    column.has_items = column.has_items || absl::ascii_isdigit(path[at + plain.size() + 1]);
     // The neighbours of the argument or the result keep their documented names.
     if (column.holds == Part::kOther && at == 0 && path.rfind('.') == plain.size())
       column.holds = role == Role::kInput ? Part::kInput : role == Role::kOutput ? Part::kOutput : Part::kOther;
@@ -199,7 +219,11 @@ void FieldFinder::Walk(Column& parent, uint32_t collection) {
     Column& column = !is_object              ? ChildOf(parent, std::to_string(position), value)
                      : data[at].text.empty() ? ChildOf(parent, Spelling(data[at]), value)
                                              : ChildOf(parent, data[at].text, value);
-    if (!AddForModel(parent, column, collection) && !AddMapped(column, value)) AddDocumented(column, value);
+    if (column.has_items && data[value].kind == Kind::kText) {
+      Walk(column, AddWords(*data_, value));
+    } else if (!AddForModel(parent, column, collection) && !AddMapped(column, value)) {
+      AddDocumented(column, value);
+    }
     at = data[value].next;
   }
 }
@@ -343,8 +367,8 @@ void FieldFinder::SetFunction(std::string_view of_call) {
   if (meaning != nullptr) fields_.function = meaning->name;
 }
 
-const Fields& FieldFinder::Find(const Data& data, uint32_t root, std::string_view function) {
-  fields_.data = &data;
+const Fields& FieldFinder::Find(Data& data, uint32_t root, std::string_view function) {
+  fields_.data = data_ = &data;
   fields_.function = {};
   fields_.spelled_function.clear();
   fields_.texts_of_call.clear();

@@ -31,6 +31,7 @@ struct Column {
   double unit = 0;                 // The name states this unit of time, in nanoseconds, or none if it is 0.
   std::vector<Entry> entries;      // The map gives these roles.
   bool has_entries_below = false;  // If true, a path of the map leads into the field.
+  bool has_items = false;          // If true, a path of the map leads to an item of it, or to a word if it is a text.
   bool is_flat = false;            // If true, the field is in the record itself, and not in an inner object.
   Part holds = Part::kOther;       // If the field is an object, it is this part of its record.
   absl::flat_hash_map<std::string, std::unique_ptr<Column>> children;
@@ -83,8 +84,9 @@ class FieldFinder {
   FieldFinder(const ReadOptions& options, Layout layout);
 
   // Returns the fields of the object data[root]. They are valid until the next call. If the object is a return that
-  // names no function, `function` is that of its call, as the file spells it.
-  const Fields& Find(const Data& data, uint32_t root, std::string_view function = {});
+  // names no function, `function` is that of its call, as the file spells it. Appends to `data` the words of each text
+  // that the map divides.
+  const Fields& Find(Data& data, uint32_t root, std::string_view function = {});
   // Gives the fields that were last found the quotable texts of their call.
   void SetTextsOfCall(std::vector<std::string> texts) { fields_.texts_of_call = std::move(texts); }
 
@@ -110,6 +112,7 @@ class FieldFinder {
   std::vector<FieldMap::Path> paths_;  // This has the paths of the map, and the ignored fields.
   bool depends_on_function_;
   Column root_;
+  Data* data_ = nullptr;               // This is fields_.data.
   const Column* op_column_ = nullptr;  // This field last named a function.
   Fields fields_;
 };

@@ -55,6 +55,7 @@ struct ReadOptions {
   FieldMap map;
   std::optional<bool> missing_flag;            // This is the value of a flag such as "ok" in records that omit it.
   std::optional<bool> last_return_is_timeout;  // If true, an empty output at the file's greatest time is no response.
+  std::optional<bool> duration_is_rounded_down;  // If true, a whole duration may have lost a fraction.
   std::optional<bool> drain_is_ordered;        // If true, a drain removed its elements in order, just before it ended.
   std::optional<bool> key_types_differ;        // If true, the keys 1 and "1" differ, and so do :x and "x".
   std::optional<bool> value_types_differ;      // If true, the values true and "true" differ, and so do #a 1 and #b 1.

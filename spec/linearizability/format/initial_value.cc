@@ -1,10 +1,13 @@
 #include "spec/linearizability/format/initial_value.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "absl/strings/ascii.h"
 #include "spec/linearizability/format/ignored_input.h"
+#include "spec/linearizability/format/outcomes.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -104,6 +107,26 @@ std::optional<Value> ZeroInPlaceOfNil(const ReadOptions& options, const HistoryF
   return !is_store || file.initial_is_assumed || zero == file.semantics.initial ? zero : std::nullopt;
 }
 
+// Returns a value such as -1 or "(nil)" that the file reads and nobody writes, as `nil=` spells it.
+std::optional<std::string> MarkerInPlaceOfNil(const ReadOptions& options, const HistoryFile& file, const Usage& usage) {
+  if (file.has_header || options.map.nil || (file.format != Format::kIntervals && file.format != Format::kNdjson))
+    return std::nullopt;
+  const ValuePool& values = file.history.values();
+  std::set<std::string> markers;
+  for (const Value value : usage.found) {
+    if (value == kUnknownValue || usage.written.contains(value)) continue;
+    if (values.TypeOf(value) == ValuePool::Type::kInteger && values.AsInteger(value) == -1) markers.insert("-1");
+    if (values.TypeOf(value) != ValuePool::Type::kString) continue;
+    const std::string text(values.AsString(value));
+    std::string word = absl::AsciiStrToLower(text);
+    std::erase_if(word, [](char c) { return !absl::ascii_isalnum(c); });
+    if (text == "-" || IsOneOf(word, {"nil", "null", "none", "na", "missing", "undefined"}) ||
+        StatusWord(word) == OutcomeWord::kAbsent)
+      markers.insert(text);
+  }
+  return markers.empty() ? std::nullopt : std::optional(*markers.begin());
+}
+
 }  // namespace
 
 std::optional<std::string> ZeroThatMeansNil(const ReadOptions& options, const HistoryFile& file) {
@@ -135,6 +158,12 @@ void SettleInitialValue(const ReadOptions& options, HistoryFile* file) {
                             "if it also stands for an absent one", MapOption("nil=" + text), options,
                             found.contains(*zero) ? Reading::Overturns::kViolation : Reading::Overturns::kEither});
     file->doubts.back().other.map.nil = text;
+  }
+  if (const auto marker = MarkerInPlaceOfNil(options, *file, usage); marker && !options.nil_read) {
+    file->doubts.push_back({"if " + Quoted(*marker) + " is a value like any other", "--nil-read=value",
+                            "if it stands for an absent one", MapOption("nil=" + *marker), options,
+                            Reading::Overturns::kViolation});
+    file->doubts.back().other.map.nil = marker;
   }
   // Nil was read but never written, so it is the initial value.
   if (!file->initial_is_assumed || !is_store || (found.contains(kNil) && !written.contains(kNil) && !removes)) return;

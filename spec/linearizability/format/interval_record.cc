@@ -32,8 +32,7 @@ class RecordParser {
     if (!status.ok()) return status;
     record_.completion = record_.invocation;
     record_.completion.type = Event::Type::kOk;
-    if (status = ParseRecordTimes(source_, fields_, options_.map, context_.clocks, &record_); !status.ok())
-      return status;
+    if (status = ParseRecordTimes(source_, fields_, options_, context_.clocks, &record_); !status.ok()) return status;
     has_ended_ = record_.completion.type == Event::Type::kOk;
     FindResult();
     ParseEnding(record_.completion);
@@ -328,6 +327,10 @@ class RecordParser {
     if (kind_ == K::kAcquire && event.type == Event::Type::kFail)
       Report("refusal of an acquire, which the model allows even if the lock is free");
     const bool is_ok = event.type == Event::Type::kOk;
+    // A try-lock may return 0 if it fails, and a lease may have that token.
+    if (kind_ == K::kAcquire && is_ok && Is(result_, Kind::kInteger) && !IsSet(result_) &&
+        context_.has_nonzero_result && ending_.field == nullptr && record_.true_flags == 0)
+      ReportUnused(Place::kCode, result_);
     event.may_be_refused = event.may_be_refused && kind_ == K::kCompareAndSet;
     // Where the file has another way to say that a comparison failed, any other failure is a refusal.
     const bool has_flag = ((record_.true_flags | record_.false_flags) & kSwappedFlag) != 0;

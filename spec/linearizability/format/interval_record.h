@@ -26,6 +26,7 @@ struct RecordContext {
   Clocks clocks;
   bool has_swapped_flags = false;  // If true, the flag "swapped" tells how the file's comparisons ended.
   bool has_unused_result = false;  // If true, the function's result is only the zero that Go writes for every function.
+  bool has_nonzero_result = false;  // If true, some record of the function has a result that is not zero.
   bool ok_is_general = false;      // If false, only conditional functions such as cas ever set the flag "ok".
   bool reads_nil_as_ok = false;    // If true, a read of an absent key has a true flag "ok", so a false one is an error.
   bool silence_is_unknown = false;  // If true, a silent record of the function has an unknown outcome.
@@ -48,6 +49,7 @@ struct IntervalRecord {
   bool is_silent = false;  // If true, it is blank, and has no false flag either.
   bool is_acknowledged = false;  // If true, a status or a result such as "OK" or 1 says that it succeeded.
   bool has_old = false;
+  bool has_whole_duration = false;  // If true, a time comes from a duration that is a whole number.
 };
 
 // Parses the record that has `fields`. The events point into `data`, to which values may be appended. Ignored fields

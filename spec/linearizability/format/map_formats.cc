@@ -19,7 +19,7 @@
 namespace lockstep::linearizability::format {
 namespace {
 
-using Take = std::function<absl::Status(const Data&)>;
+using Take = std::function<absl::Status(Data&)>;
 
 template <typename Scanner>
 absl::Status ReadNext(const Source& source, Scanner& scanner, Data& data) {
@@ -67,12 +67,13 @@ class Wrapper {
       : source_(source), syntax_(syntax), options_(options), finder_(options, Layout::kPairs) {}
 
   // Hands the objects that data[0] wraps to `take`, or else data[0] itself.
-  absl::Status Unwrap(const Data& data, EventTaker& taker, const Take& take) {
+  absl::Status Unwrap(Data& data, EventTaker& taker, const Take& take) {
     const uint32_t list = may_wrap_ && data[0].kind == Datum::Kind::kMap ? ListIn(data) : Event::kAbsent;
     may_wrap_ = list != Event::kAbsent;
     if (const auto entry = std::ranges::find(options_.map.paths, Role::kRecords, &FieldMap::Path::role);
         !may_wrap_ && entry != options_.map.paths.end())
-      return UnwrapGroups(data, entry->path, taker, take);
+      return entry->path.ends_with('*') ? UnwrapNamedLists(data, entry->path, taker, take)
+                                        : UnwrapGroups(data, entry->path, taker, take);
     if (!may_wrap_) return take(data);
     taker.BeginPart();
     if (absl::Status status = CheckOthers(data, list, taker); !status.ok()) return status;
@@ -93,7 +94,7 @@ class Wrapper {
   }
 
   // Reads {"clients": [{"id": 0, "ops": [...]}, ...]}, in which `records` is "ops" or "clients.ops".
-  absl::Status UnwrapGroups(const Data& data, const std::string& records, EventTaker& taker, const Take& take) {
+  absl::Status UnwrapGroups(Data& data, const std::string& records, EventTaker& taker, const Take& take) {
     for (const auto& [path, groups] : PathsIn(data)) {
       const std::string name = records.substr(records.starts_with(path + ".") ? path.size() + 1 : 0);
       if (!IsListOfObjects(data, groups) || FieldOf(data, groups + 1, name) == Event::kAbsent) continue;
@@ -103,6 +104,28 @@ class Wrapper {
       }
       return absl::OkStatus();
     }
+    return NoArrayAt(data, records);
+  }
+
+  // Reads {"clients": {"a": [...], "b": [...]}}, in which `records` is "clients.*".
+  absl::Status UnwrapNamedLists(Data& data, const std::string& records, EventTaker& taker, const Take& take) {
+    uint32_t object = records == "*" ? 0 : Event::kAbsent;
+    for (const auto& [path, value] : PathsIn(data)) {
+      if (path + ".*" == records) object = value;
+    }
+    if (object == Event::kAbsent || data[object].kind != Datum::Kind::kMap) return NoArrayAt(data, records);
+    if (absl::Status status = CheckOthers(data, object, taker); !status.ok()) return status;
+    for (uint32_t key = object + 1; key < data[object].next; key = data[data[key].next].next) {
+      const uint32_t list = data[key].next;
+      if (data[list].kind != Datum::Kind::kVector) return source_.Expected(data[list].offset, "an array of records");
+      taker.Ignore("name of a list of records");
+      taker.BeginPart();
+      if (absl::Status status = TakeItems(data, list, take); !status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status NoArrayAt(const Data& data, const std::string& records) const {
     return source_.ErrorAt(data[0].offset,
                            "this object has no array at " + Quoted(records) + "; correct or remove --map records=");
   }
@@ -144,11 +167,11 @@ class Wrapper {
     return paths;
   }
 
-  bool HasRole(const Data& data, uint32_t object, std::initializer_list<Role> roles) {
+  bool HasRole(Data& data, uint32_t object, std::initializer_list<Role> roles) {
     const Fields& fields = finder_.Find(data, object);
     return std::ranges::any_of(roles, [&](Role role) { return fields.Find(role) != nullptr; });
   }
-  bool HoldsOperations(const Data& data, uint32_t list) {
+  bool HoldsOperations(Data& data, uint32_t list) {
     return IsListOfObjects(data, list) && HasRole(data, list + 1, {Role::kOp, Role::kCall});
   }
 
@@ -161,7 +184,7 @@ class Wrapper {
                                    : ends_file(JsonScanner(source_.text(), data[0].offset));
   }
 
-  uint32_t ListIn(const Data& data) {
+  uint32_t ListIn(Data& data) {
     const auto paths = PathsIn(data);
     if (const auto entry = std::ranges::find(options_.map.paths, Role::kRecords, &FieldMap::Path::role);
         entry != options_.map.paths.end()) {
@@ -186,9 +209,9 @@ class Wrapper {
                : Event::kAbsent;
   }
 
-  absl::Status CheckOthers(const Data& data, uint32_t list, EventTaker& taker) {
+  absl::Status CheckOthers(Data& data, uint32_t list, EventTaker& taker) {
     for (const auto& [path, value] : PathsIn(data)) {
-      if (value <= list && list < data[value].next) continue;
+      if ((value <= list && list < data[value].next) || (list <= value && value < data[list].next)) continue;
       const std::string name = Spelling(data[value - 1]);
       if (!path.contains('.')) taker.Ignore("field " + Quoted(name) + " beside the records");
       if (IsIgnoredField(options_, "", name)) continue;
@@ -199,7 +222,9 @@ class Wrapper {
       if (is_alike || HoldsOperations(data, value)) {
         return source_.ErrorAt(
             data[value - 1].offset,
-            subject + "put all records of the run in one list, or each list in a file and pass --join");
+            subject + "put all records of the run in one list, or each list in a file and pass --join; if all " +
+                "fields beside it are lists of clients, and not of keys, pass " +
+                MapOption("records=" + path.substr(0, path.size() - name.size()) + "*"));
       }
       const bool is_initial = Normalized(name).starts_with("init") && data[value].kind != Datum::Kind::kNil;
       if (!is_initial && Normalized(name) != "key") continue;
@@ -230,7 +255,7 @@ bool NeedsRecords(const FieldMap& map) {
 }
 
 // Returns nullopt if the map skips the object.
-std::optional<Layout> LayoutOfFirst(const Data& data, const ReadOptions& options) {
+std::optional<Layout> LayoutOfFirst(Data& data, const ReadOptions& options) {
   const FieldMap& map = options.map;
   if (data[0].kind != Datum::Kind::kMap || FieldOf(data, 0, "lockstep") != Event::kAbsent) return Layout::kEvents;
   if (!map.Has(Role::kPair) && IsPorcupineEvent(data)) return Layout::kPorcupine;
@@ -287,7 +312,7 @@ absl::Status ReadObjects(const Source& source, Syntax syntax, const ReadOptions&
                          const Take& take) {
   if (syntax == Syntax::kCsv) return CsvTable::At(source, source.begin())->ReadRows(taker, take);
   Wrapper wrapper(source, syntax, options);
-  const auto unwrap = [&](const Data& data) { return wrapper.Unwrap(data, taker, take); };
+  const auto unwrap = [&](Data& data) { return wrapper.Unwrap(data, taker, take); };
   return syntax == Syntax::kEdn ? ReadEdnObjects(source, unwrap)
                                 : ReadJsonObjects(source, source.begin(), unwrap, &taker);
 }
@@ -297,7 +322,7 @@ Layout LayoutOf(const Source& source, const ReadOptions& options) {
   EventTaker none;
   for (const Source& part : source.Parts()) {
     // The reader will report any error.
-    ReadObjects(part, SyntaxOf(part), options, none, [&](const Data& data) {
+    ReadObjects(part, SyntaxOf(part), options, none, [&](Data& data) {
       layout = LayoutOfFirst(data, options);
       return layout ? absl::CancelledError() : absl::OkStatus();
     }).IgnoreError();
@@ -310,7 +335,7 @@ Layout LayoutOf(const Source& source, const ReadOptions& options) {
 
 absl::Status ReadEventObjects(const Source& source, Syntax syntax, EventTaker& taker, const ReadOptions& options) {
   FieldFinder finder(options, Layout::kEvents);
-  return ReadObjects(source, syntax, options, taker, [&](const Data& data) {
+  return ReadObjects(source, syntax, options, taker, [&](Data& data) {
     const bool is_header = data[0].kind == Datum::Kind::kMap && FieldOf(data, 0, "lockstep") != Event::kAbsent;
     return is_header ? taker.AddHeader(data, 0) : AddEvent(source, data, finder, taker);
   });
@@ -324,7 +349,7 @@ size_t SkipJsonComments(std::string_view text, size_t at) {
   }
 }
 
-absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take,
+absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(Data&)>& take,
                              EventTaker* taker) {
   JsonScanner scanner(source.text(), begin);
   const auto skip = [&](size_t characters) {

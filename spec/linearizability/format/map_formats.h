@@ -29,13 +29,13 @@ size_t SkipJsonComments(std::string_view text, size_t at);
 
 // Hands each object of [{...}, ...] or {...} {...} to `take`, which may refuse it. Several arrays may follow each
 // other, and each is a part for `taker`, if that is given.
-absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take,
+absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(Data&)>& take,
                              EventTaker* taker = nullptr);
 
 // Hands each object of one file to `take`, which may refuse it. Reports the parts of the file, and the input around the
 // objects, to `taker`.
 absl::Status ReadObjects(const Source& source, Syntax syntax, const ReadOptions& options, EventTaker& taker,
-                         const std::function<absl::Status(const Data&)>& take);
+                         const std::function<absl::Status(Data&)>& take);
 
 // Returns the layout of a file or of joined files, which the map and the first object decide.
 Layout LayoutOf(const Source& source, const ReadOptions& options);

@@ -230,7 +230,7 @@ absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions&
           "values are pairs [key value], as jepsen.independent writes them (some reads ask for [key nil])");
     }
   }
-  if (file.ok() && file->quotes_integers && options.value_types_differ == false && !options.unquotes_integers) {
+  if ((!file.ok() || file->quotes_integers) && options.value_types_differ == false && !options.unquotes_integers) {
     ReadOptions merged = options;
     merged.unquotes_integers = true;
     return ReadHistory(source, merged);

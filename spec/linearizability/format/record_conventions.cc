@@ -31,6 +31,7 @@ uint32_t RecordConventions::Add(const IntervalRecord& record) {
   function.has_nonzero_result = function.has_nonzero_result || record.has_nonzero_result;
   function.has_output_object = function.has_output_object || record.has_output_object;
   writes_have_results_ = writes_have_results_ || (function.kind == OperationKind::kWrite && record.has_zero_result);
+  has_whole_durations_ = has_whole_durations_ || record.has_whole_duration;
   last_begin_ = std::max(last_begin_.value_or(record.begin), record.begin);
   if (record.end > last_end_) {
     last_end_ = record.end;
@@ -64,6 +65,7 @@ RecordContext RecordConventions::ContextOf(uint32_t function, uint32_t line) con
       .line = line, .ok_is_general = ok_is_general_, .reads_nil_as_ok = reads_nil_as_ok_, .is_padded = is_padded_};
   const Function& of = functions_[function];
   context.has_swapped_flags = (of.ever_true & kSwappedFlag) != 0;
+  context.has_nonzero_result = of.has_nonzero_result;
   context.has_unused_result =
       !of.has_nonzero_result && (writes_have_results_ || (of.kind == OperationKind::kAdd && of.has_output_object));
   if (!options_.missing_flag.value_or(!IsClear(functions_[function])))
@@ -92,6 +94,11 @@ void RecordConventions::Describe(HistoryFile* file) const {
                             "if its outcome is unknown", "--missing-flag=false", options_,
                             Reading::Overturns::kViolation});
     file->doubts.back().other.missing_flag = false;
+  }
+  if (!options_.duration_is_rounded_down && has_whole_durations_) {
+    file->doubts.push_back({"if the durations are exact", "--duration=exact", "if they were rounded down",
+                            "--duration=rounded-down", options_, Reading::Overturns::kViolation});
+    file->doubts.back().other.duration_is_rounded_down = true;
   }
   if (!options_.last_return_is_timeout && blank_begin_ && blank_begin_ < last_begin_) {
     file->doubts.push_back({"if an empty output at the file's greatest time is a response", "--last-return=response",

@@ -51,6 +51,7 @@ class RecordConventions {
   bool reads_nil_as_ok_ = false;
   bool is_padded_ = false;
   bool writes_have_results_ = false;
+  bool has_whole_durations_ = false;
   std::optional<long double> last_end_;
   std::optional<long double> blank_begin_;  // This is the earliest begin of a blank record that ends at last_end_.
   std::optional<long double> last_begin_;

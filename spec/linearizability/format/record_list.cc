@@ -66,9 +66,9 @@ bool IsPorcupineEvent(const Data& data) {
          !has("f") && !has("op") && !has("operation");
 }
 
-Pairing::Step Pairing::Add(const Data& object) {
+Pairing::Step Pairing::Add(Data& object) {
   if (finder_.layout() == Layout::kPorcupine) RenamePorcupineFields(renamed_ = object, 0);
-  const Data& data = finder_.layout() == Layout::kPorcupine ? renamed_ : object;
+  Data& data = finder_.layout() == Layout::kPorcupine ? renamed_ : object;
   const Fields& fields = finder_.Find(data, 0);
   const bool is_record = finder_.layout() == Layout::kRecords;
   const std::string client = is_record ? "" : fields.Joined(Role::kClient);
@@ -114,7 +114,7 @@ absl::Status RecordList::Scan(EventTaker& taker) {
   Pairing pairing(finder_);
   for (const File& file : files_) {
     counter.BeginPart();
-    const absl::Status status = ReadObjects(file.source, file.syntax, options_, counter, [&](const Data& data) {
+    const absl::Status status = ReadObjects(file.source, file.syntax, options_, counter, [&](Data& data) {
       counter.NoteRecord();
       const absl::Status scanned = ScanObject(file.source, data, pairing, taker);
       if (!scanned.ok() || !lacks_times_ || counter.parts() == 1) return scanned;
@@ -138,7 +138,7 @@ absl::Status RecordList::Scan(EventTaker& taker) {
   return absl::OkStatus();
 }
 
-absl::Status RecordList::ScanObject(const Source& source, const Data& data, Pairing& pairing, EventTaker& taker) {
+absl::Status RecordList::ScanObject(const Source& source, Data& data, Pairing& pairing, EventTaker& taker) {
   const size_t offset = data[0].offset;
   if (data[0].kind != Datum::Kind::kMap) return source.Expected(offset, "a record, an object {...}");
   const auto [fields, calls, returns, call] = pairing.Add(data);

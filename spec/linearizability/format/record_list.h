@@ -47,7 +47,7 @@ class Pairing {
   explicit Pairing(FieldFinder& finder) : finder_(finder) {}
 
   // Takes the object data[0]. The result is valid until the next call.
-  Step Add(const Data& data);
+  Step Add(Data& data);
 
  private:
   FieldFinder& finder_;
@@ -89,7 +89,7 @@ class RecordList {
     std::optional<CsvTable> csv;
   };
 
-  absl::Status ScanObject(const Source& source, const Data& data, Pairing& pairing, EventTaker& taker);
+  absl::Status ScanObject(const Source& source, Data& data, Pairing& pairing, EventTaker& taker);
   // Appends the object at `offset` to `data`, and returns its fields.
   const Fields& LoadObject(size_t offset, Data& data, std::string_view function = {});
   // Adds the fields of a call or of its return to the record.

@@ -6,9 +6,12 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "absl/time/time.h"
 #include "spec/linearizability/format/event_time.h"
 #include "spec/linearizability/format/interval_record.h"
+#include "spec/linearizability/format/numbers.h"
+#include "spec/linearizability/format/outcomes.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -16,10 +19,11 @@ namespace {
 // Rounds away the error of adding fractions, so that 0.1 + 0.2 equals 0.3.
 long double Rounded(long double time) { return std::abs(time) < 9e9L ? std::round(time * 1e9L) / 1e9L : time; }
 
-// Returns the field with this role, unless it is nil or empty.
-const Field* GivenTime(const Fields& fields, Role role) {
+// Returns the field with this role, unless it is nil, empty, or the map's word for no response.
+const Field* GivenTime(const Fields& fields, Role role, const FieldMap& map) {
   const Field* field = fields.Find(role);
-  return field == nullptr || Spelling((*fields.data)[field->value]).empty() ? nullptr : field;
+  if (field == nullptr || Spelling((*fields.data)[field->value]).empty()) return nullptr;
+  return IsWordForEnd(fields, *field) && MeansNoResponse(fields, *field, map) ? nullptr : field;
 }
 
 // Sets the times of `event`, and returns the exact one.
@@ -33,11 +37,19 @@ std::optional<long double> TakeTime(const Fields& fields, const Field& field, co
   return event->instant->value;
 }
 
+bool IsWhole(const Fields& fields, const Field& duration) {
+  const Datum& datum = (*fields.data)[duration.value];
+  return datum.kind == Datum::Kind::kInteger || (datum.kind == Datum::Kind::kText && IntegerIn(datum.text));
+}
+
 // Returns the duration in the unit of the record's other time.
-std::optional<long double> LengthOf(const Fields& fields, const Field& duration, const Field& time, const FieldMap& map,
-                                    const Clocks& clocks) {
+std::optional<long double> LengthOf(const Fields& fields, const Field& duration, const Field& time,
+                                    const ReadOptions& options, const Clocks& clocks) {
+  const FieldMap& map = options.map;
   const Datum datum = TimeDatum(*fields.data, duration.value);
   std::optional<Instant> length = ParseInstant(datum);
+  if (length && options.duration_is_rounded_down == true && IsWhole(fields, duration) && length->value >= 0)
+    length->value += 0.999999L;
   if (absl::Duration text; !length && absl::ParseDuration(std::string(datum.text), &text))
     length = {static_cast<long double>(absl::ToInt64Nanoseconds(text))};
   if (!length || length->form != Instant::kNumber) return std::nullopt;
@@ -53,6 +65,18 @@ void ShowTime(long double time, Event* event) {
 }
 
 }  // namespace
+
+bool IsWordForEnd(const Fields& fields, const Field& field) {
+  const Datum& datum = (*fields.data)[field.value];
+  return (field.role == Role::kReturn || field.role == Role::kDuration) && datum.kind >= Datum::Kind::kText &&
+         datum.kind < Datum::Kind::kVector && !datum.text.empty() &&
+         std::ranges::none_of(datum.text, absl::ascii_isdigit);
+}
+
+bool MeansNoResponse(const Fields& fields, const Field& field, const FieldMap& map) {
+  const FieldMap::Meaning* meaning = MappedOutcome(fields, field, map);
+  return meaning != nullptr && meaning->name == "unknown";
+}
 
 double MappedUnit(const Column& column, const FieldMap& map) {
   for (const FieldMap::Meaning& unit : map.units) {
@@ -74,7 +98,7 @@ double UnitOf(const Fields& fields, const Field& field, const FieldMap& map) {
 
 void Clocks::Add(const Fields& fields, const FieldMap& map) {
   for (const Role role : {Role::kCall, Role::kReturn, Role::kTime}) {
-    const Field* field = GivenTime(fields, role);
+    const Field* field = GivenTime(fields, role, map);
     if (field == nullptr) continue;
     (role == Role::kReturn ? has_ends : has_starts) = true;
     const double own = UnitOf(fields, *field, map);
@@ -87,11 +111,12 @@ bool IsInfiniteTime(long double time) {
   return time >= INT64_MAX / 2 || time == INT32_MAX || time == UINT32_MAX || time == (int64_t{1} << 53) - 1;
 }
 
-absl::Status ParseRecordTimes(const Source& source, const Fields& fields, const FieldMap& map, const Clocks& clocks,
-                              IntervalRecord* record) {
+absl::Status ParseRecordTimes(const Source& source, const Fields& fields, const ReadOptions& options,
+                              const Clocks& clocks, IntervalRecord* record) {
+  const FieldMap& map = options.map;
   const Data& data = *fields.data;
-  const Field *start = GivenTime(fields, Role::kCall), *end = GivenTime(fields, Role::kReturn);
-  const Field* duration = clocks.has_starts && clocks.has_ends ? nullptr : GivenTime(fields, Role::kDuration);
+  const Field *start = GivenTime(fields, Role::kCall, map), *end = GivenTime(fields, Role::kReturn, map);
+  const Field* duration = clocks.has_starts && clocks.has_ends ? nullptr : GivenTime(fields, Role::kDuration, map);
   const bool counts_back = start == nullptr && duration != nullptr;
   const Field* first = counts_back ? end : start;
   const std::optional<long double> begin =
@@ -105,7 +130,8 @@ absl::Status ParseRecordTimes(const Source& source, const Fields& fields, const 
   if (!last)
     return source.Expected(data[end->value].offset, "when the operation ended, as a number or an ISO 8601 time");
   if (duration != nullptr) {
-    const std::optional<long double> length = LengthOf(fields, *duration, *first, map, clocks);
+    const std::optional<long double> length = LengthOf(fields, *duration, *first, options, clocks);
+    record->has_whole_duration = IsWhole(fields, *duration);
     if (!length)
       return source.Expected(data[duration->value].offset, "a duration: a number, or a text such as \"1.5ms\"");
     if (*length < 0 && counts_back) return source.ErrorAt(data[duration->value].offset, "this duration is negative");

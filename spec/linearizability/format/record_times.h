@@ -15,6 +15,11 @@ double MappedUnit(const Column& column, const FieldMap& map);
 // Returns the nanoseconds of the unit of a time or a duration, or 0 if nothing states it.
 double UnitOf(const Fields& fields, const Field& field, const FieldMap& map);
 
+// Returns true if an end or a duration is a text without a digit, such as "-". It then needs a meaning.
+bool IsWordForEnd(const Fields& fields, const Field& field);
+// Returns true if the map gives the field's value the meaning `unknown`.
+bool MeansNoResponse(const Fields& fields, const Field& field, const FieldMap& map);
+
 // Clocks describes the times of all records of a file.
 struct Clocks {
   void Add(const Fields& fields, const FieldMap& map);
@@ -31,8 +36,8 @@ struct IntervalRecord;
 
 // Sets the times of `record`. If the operation never returned, also makes its outcome unknown.
 // Errors: InvalidArgument with the position in `source`.
-absl::Status ParseRecordTimes(const Source& source, const Fields& fields, const FieldMap& map, const Clocks& clocks,
-                              IntervalRecord* record);
+absl::Status ParseRecordTimes(const Source& source, const Fields& fields, const ReadOptions& options,
+                              const Clocks& clocks, IntervalRecord* record);
 
 }  // namespace lockstep::linearizability::format
 

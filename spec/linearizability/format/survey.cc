@@ -46,7 +46,7 @@ class Surveyor {
     survey_.layout = finder_.layout();
   }
 
-  absl::Status Add(const Source& source, const Data& data) {
+  absl::Status Add(const Source& source, Data& data) {
     if (data[0].kind != Datum::Kind::kMap) return source.Expected(data[0].offset, "an object {...}");
     if (survey_.layout == Layout::kEvents && FieldOf(data, 0, "lockstep") != Event::kAbsent) return absl::OkStatus();
     const auto [fields, calls, returns, call] = pairing_.Add(data);
@@ -166,7 +166,10 @@ class Surveyor {
       if (!std::ranges::contains(entry.examples, example)) entry.examples.push_back(std::move(example));
     }
     if (returns && (field.role == Role::kOutput || field.role == Role::kFound)) NoteResult(fields, field);
-    if (field.role <= Role::kDuration && !Spelling(datum).empty()) {
+    if (IsWordForEnd(fields, field)) {
+      const bool has_meaning = MeansNoResponse(fields, field, options_.map);
+      NoteValue(field, PatternOf(fields, field), has_meaning, !has_meaning);
+    } else if (field.role <= Role::kDuration && !Spelling(datum).empty()) {
       const double unit = UnitOf(fields, field, options_.map);
       entry.units.insert(unit);
       if (field.role != Role::kDuration && unit != 0) units_.try_emplace(unit, entry.path);
@@ -267,7 +270,7 @@ absl::StatusOr<Survey> SurveyFile(const Source& source, const ReadOptions& optio
   EventTaker none;
   for (const Source& part : source.Parts()) {
     const absl::Status status =
-        ReadObjects(part, SyntaxOf(part), options, none, [&](const Data& data) { return surveyor.Add(part, data); });
+        ReadObjects(part, SyntaxOf(part), options, none, [&](Data& data) { return surveyor.Add(part, data); });
     if (!status.ok()) return status;
   }
   return std::move(surveyor).Finish();

@@ -40,13 +40,15 @@ constexpr char kLegend[] =
 #   records              the array of operations, also one in each object of a list
 #   ignore               the field does not matter
 #   skip                 an object with this field is no operation
-# FIELD may be args.0 for an item of a list, put.FIELD for one function, or for `op` an object named by its only field.
+# FIELD may be args.0 for an item of a list or a word of a text, put.FIELD for one function, or for `op` an object named
+# by its only field.
 #
 # An indented MEANING=VALUE gives a value of the field above it a meaning, and * matches any text. These roles need it:
 #   op                   read, write, cas, delete, append, add, enqueue, dequeue, acquire, release, txn, ...; skip
 #   outcome, error       ok; fail (certainly no effect); unknown (it may take effect); absent (no such key);
 #                        mismatch (a cas found another value); return (another field tells)
 #   phase                invoke, return, skip, or an outcome
+#   return, duration     unknown (this text stands for no response)
 # Below an `output`, such a line marks a value that is an outcome, and no result. The built-in models check no
 # result of a write, a delete or an add. If one has a result, accept that with a line such as ignore=delete.FIELD.
 )";
@@ -72,6 +74,9 @@ constexpr char kSettings[] = R"(
 # An operation that ends at the greatest time with an empty output timed out, or it got a response:
 # --last-return=timeout
 # --last-return=response
+# A duration that is a whole number is exact, or it may have lost a fraction:
+# --duration=exact
+# --duration=rounded-down
 # A value that was written as 1 may be read as "1":
 # --value-types=merged
 )";
@@ -127,10 +132,11 @@ std::set<std::string> ValuesToList(const SurveyEntry& entry) {
 std::string ValueLines(const SurveyEntry& entry, Role role) {
   constexpr size_t kWordsMax = 40, kNumbersMax = 12;
   const bool has_meanings = role == Role::kOp || role == Role::kPhase || role == Role::kOutcome || role == Role::kError;
-  if (!has_meanings && role != Role::kUnknown && role != Role::kOutput) return "";
+  const bool has_numbers_or_words = role == Role::kOutput || role == Role::kReturn || role == Role::kDuration;
+  if (!has_meanings && role != Role::kUnknown && !has_numbers_or_words) return "";
   std::set<std::string> values = ValuesToList(entry);
-  // Among many values or among results, only words are likely to be outcomes.
-  if (!has_meanings && (role == Role::kOutput || values.size() > (entry.has_numbers ? kNumbersMax : kWordsMax))) {
+  // Among many values, results or times, only words are likely to be outcomes.
+  if (!has_meanings && (has_numbers_or_words || values.size() > (entry.has_numbers ? kNumbersMax : kWordsMax))) {
     std::erase_if(values, [&](const std::string& value) {
       return std::ranges::any_of(value, absl::ascii_isdigit) &&
              !(entry.values.contains(value) && entry.values.at(value).is_open);
@@ -165,10 +171,17 @@ std::string EntryLines(const SurveyEntry& entry, const Survey& survey, bool may_
   // A line of the map would give the field one role in all objects.
   const bool varies = !is_unknown && !entry.is_mapped && entry.roles.size() > 1;
   absl::StrAppend(&text, is_unknown || varies ? "?" : "", varies ? "" : std::string(Name(role)), "=", entry.path, "\n");
-  // Once another field has its role, a value that does not matter yet may.
-  const bool may_matter = role != Role::kOutput && std::ranges::any_of(survey.entries, [](const SurveyEntry& other) {
-                            return other.is_open || HasOpenValues(other);
-                          });
+  if (role == Role::kOp && std::ranges::any_of(entry.values, [](const auto& value) {
+        return value.second.is_open && value.first.contains(' ');
+      })) {
+    absl::StrAppend(&text, "# If this is a whole command, give its words roles instead: op=", entry.path,
+                    ".0, key=", entry.path, ".1 and so on.\n");
+  }
+  // Once another field has its role, a value that does not matter yet may. For a result, that field is the op.
+  const bool may_matter = std::ranges::any_of(survey.entries, [&](const SurveyEntry& other) {
+    if (role != Role::kOutput) return other.is_open || HasOpenValues(other);
+    return survey.lacks_function || (other.roles.contains(Role::kOp) && HasOpenValues(other));
+  });
   if (is_unknown || may_matter || HasOpenValues(entry)) text += ValueLines(entry, role);
   const bool is_bare_time =
       (role <= Role::kDuration || role == Role::kUnknown) && entry.has_numbers && UnitInName(entry.name) == 0;

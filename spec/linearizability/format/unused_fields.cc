@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/ignored_input.h"
+#include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -19,7 +20,9 @@ std::string Advice(const UnusedField& field) {
                           " is unused, but may be a key; move it to the field \"key\"");
     case UnusedField::Place::kCode:
       return absl::StrCat("the result ", Quoted(name), " may say whether this ", function, " succeeded; pass ",
-                          MapOption("previous=" + function + "." + name), " if it is the value that was found, or ",
+                          KindOf(function) == OperationKind::kAcquire ? ""
+                                                                      : MapOption("previous=" + function + "." + name) +
+                                                                            " if it is the value that was found, or ",
                           MapOption("swapped=" + function + "." + name), " if it is a flag");
     case UnusedField::Place::kLogText:
       return "this text is unused, but may be an operation; put it on its own line as `process :type :function value`";
