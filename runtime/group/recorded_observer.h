@@ -20,6 +20,11 @@ inline RecorderOptions RecorderOptionsOf(const GroupOptions& options, uint64_t b
           .heartbeat_micros = options.driver.heartbeat_micros};
 }
 
+// Returns true if a recording keeps the end of a connection. Of the attempts that fail, it keeps only the refusals.
+inline bool IsRecordedLoss(Channel channel, const absl::Status& why, bool was_up) {
+  return channel == Channel::kMessages && (was_up || absl::IsPermissionDenied(why));
+}
+
 class RecordedObserver final : public ForwardingObserver {
  public:
   // `next` may be null.
@@ -48,7 +53,7 @@ class RecordedObserver final : public ForwardingObserver {
     ForwardingObserver::OnConnected(peer, channel);
   }
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override {
-    if (channel == Channel::kMessages && was_up) {
+    if (IsRecordedLoss(channel, why, was_up)) {
       recorder_.Note(traces::proto::NOTE_KIND_DISCONNECTED, peer, std::string(why.message()));
     }
     ForwardingObserver::OnDisconnected(peer, channel, why, was_up);

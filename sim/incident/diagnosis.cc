@@ -4,8 +4,10 @@
 #include <variant>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "runtime/timing/recorded_notes.h"
 #include "runtime/timing/service_summary.h"
+#include "traces/convert.h"
 
 namespace lockstep::sim {
 
@@ -81,6 +83,8 @@ void Diagnosis::TakeStep(const Happened& happened, View& view) {
 void Diagnosis::TakeNote(const traces::proto::Note& note, View& view) {
   if (note.kind() == traces::proto::NOTE_KIND_STOPPED && view.end.empty()) view.end = "it was stopped";
   if (note.kind() == traces::proto::NOTE_KIND_FAILED) view.end = "it failed: " + note.words();
+  if (note.kind() == traces::proto::NOTE_KIND_DISCONNECTED && !note.words().empty())
+    losses_.push_back({{id_, traces::FromProto(note.peer())}, now_, note.words()});
   view.cannot_record = note.words() == runtime::kStuckNote;
   if (note.kind() == traces::proto::NOTE_KIND_DISK_WORKS) view.disk_error.clear();
   // The driver reports a stall with the same kind of note. The syncs show that more exactly.
@@ -262,6 +266,16 @@ void Diagnosis::Close(Trouble trouble) {
   observed_.push_back(std::move(trouble));
 }
 
+void Diagnosis::QuoteLoss(Trouble& lost) const {
+  const auto last = std::ranges::find_last_if(losses_, [&](const Loss& loss) {
+    const auto [from, to] = loss.link;
+    return (from == lost.member || to == lost.member) && lost.Involves(from) && lost.Involves(to) &&
+           loss.micros >= lost.period.from_micros - unit_micros_ && loss.micros <= lost.period.until_micros;
+  });
+  if (last.empty()) return;
+  absl::StrAppend(&lost.detail, lost.detail.empty() ? "" : "; ", "a connection failed: ", last.front().why);
+}
+
 void Diagnosis::Finish() {
   for (auto& [key, trouble] : std::exchange(open_, {})) Close(std::move(trouble));
   for (auto& [key, trouble] : std::exchange(refusals_, {})) Close(std::move(trouble));
@@ -273,6 +287,7 @@ void Diagnosis::Finish() {
     } else if (lasts && !views_[cause.member].end.empty() && cause.detail == views_[cause.member].end) {
       cause.detail += "; the recordings end there, and only its log shows a start that failed";
     }
+    if (cause.kind == TroubleKind::kLostLink) QuoteLoss(cause);
     if (cause.kind != TroubleKind::kStalledDisk && cause.kind != TroubleKind::kDiskError) continue;
     cause.has_cost_leadership = std::ranges::any_of(views_[cause.member].resignations, [&](int64_t micros) {
       return micros >= cause.period.from_micros - unit_micros_ && micros <= cause.period.until_micros;

@@ -72,6 +72,13 @@ class Diagnosis {
     int64_t least_micros = INT64_MAX;  // The fastest message shows how far the clocks differ.
   };
 
+  // A Loss is the end of a connection, or a refusal of one, as the member that dialled has recorded it.
+  struct Loss {
+    Link link;
+    int64_t micros = 0;
+    std::string why;
+  };
+
   void TakeStep(const Happened& happened, View& view);
   // Records that the current member's process did not run for a while.
   void ObserveStall(int64_t from_micros, int64_t until_micros);
@@ -86,6 +93,8 @@ class Diagnosis {
                const std::string& detail = "");
   void ObserveOnce(TroubleKind kind, int64_t from_micros, int64_t until_micros, std::string detail);
   void Close(Trouble trouble);
+  // Adds the last reason that the ends of a lost link have recorded for it.
+  void QuoteLoss(Trouble& lost) const;
 
   // These describe the current event.
   NodeId id_;
@@ -101,6 +110,7 @@ class Diagnosis {
   std::map<Link, runtime::Episode> unheard_;  // These messages were sent since the last one arrived.
   std::map<std::tuple<TroubleKind, NodeId, NodeId>, Trouble> open_;
   std::map<Link, Transit> transits_;
+  std::vector<Loss> losses_;
   std::map<std::pair<NodeId, std::string>, Trouble> refusals_;  // These are open too. The key has their reason.
   std::set<std::string> logged_errors_;
   std::set<std::string> logged_warnings_;

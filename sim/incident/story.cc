@@ -311,11 +311,11 @@ void Story::ReportOutcomes(const Happened& happened) {
 }
 
 void Story::ReportNote(const traces::proto::Note& note) {
-  const std::string peer = Name(traces::FromProto(note.peer()));
+  const NodeId peer = traces::FromProto(note.peer());
   const std::string why = note.words().empty() ? "" : ": " + note.words();
   switch (note.kind()) {
     case traces::proto::NOTE_KIND_STARTED:
-      return;  // The kStart event already reports the start.
+      return view_->losses.clear();  // The kStart event already reports the start.
     case traces::proto::NOTE_KIND_STOPPED:
       return AddLine("stopped", "is stopped");
     case traces::proto::NOTE_KIND_FAILED:
@@ -325,9 +325,13 @@ void Story::ReportNote(const traces::proto::Note& note) {
     case traces::proto::NOTE_KIND_DISK_WORKS:
       return AddLine("diskWorks", "can write to its disk again");
     case traces::proto::NOTE_KIND_CONNECTED:
-      return AddLine("connected", "is connected to " + peer);
+      view_->losses.erase(peer);
+      return AddLine("connected", "is connected to " + Name(peer));
     case traces::proto::NOTE_KIND_DISCONNECTED:
-      return AddLine("disconnected", "lost its connection to " + peer + why);
+      if (view_->losses.try_emplace(peer, why).second)
+        return AddLine("disconnected", "lost its connection to " + Name(peer) + why);
+      if (std::exchange(view_->losses[peer], why) == why) return;
+      return AddLine("disconnected", "cannot connect to " + Name(peer) + why);
     case traces::proto::NOTE_KIND_RECORDING_LOST:
       return AddLine("unknown", "was not recorded for a while before this" + why);
     default:

@@ -54,7 +54,8 @@ class Story final : public IncidentObserver {
     int64_t heard_micros = 0;  // The member last heard from a leader at this time.
     int64_t campaign_micros = 0;
     size_t open_proposals = 0;
-    int64_t led_micros = 0;  // The member last stopped being the leader at this time.
+    int64_t led_micros = 0;                // The member last stopped being the leader at this time.
+    std::map<NodeId, std::string> losses;  // This has the last reason for each connection that is still lost.
   };
 
   void AddLine(const char* kind, const std::string& words);

@@ -29,7 +29,7 @@ constexpr auto kKindWords = std::to_array<KindWords>({
      "member $0 neither responded nor was recorded for $1: it was down, paused or cut off"},
     {"diskError", "cannot write", "the disk of member $0 was full or failed for $1"},
     {"stalledDisk", "disk stalled", "the disk of member $0 stalled for $1"},
-    {"lostLink", "link lost", "the network between member $0 and $3 was cut for $1"},
+    {"lostLink", "link lost", "messages between member $0 and $3 did not arrive for $1"},
     {"starved", "short of CPU", "member $0 was short of CPU for $1: its event loop ran late"},
     {"slowDisk", "slow disk", "the disk of member $0 was slow for $1: syncs took up to $2"},
     {"slowApply", "slow apply", "member $0 applied entries slowly for $1: a batch took up to $2"},

@@ -115,6 +115,22 @@ TEST(ReportTest, ARecordedErrorOutranksTheSilenceAfterIt) {
   }
 }
 
+TEST(ReportTest, QuotesWhyTheConnectionsOfALostLinkFailed) {
+  const auto refuse = [](uint32_t member, int64_t second, runtime::Recorder& recorder) {
+    if (member != 1 || second < 5 || second > 14) return;
+    recorder.Note(traces::proto::NOTE_KIND_DISCONNECTED, NodeId{3}, second == 5 ? "closed" : "certificate has expired");
+  };
+  const LongFault cut{.kind = TroubleKind::kLostLink,
+                      .server = 3,
+                      .peers = Only(1) | Only(2),
+                      .from = 5 * kTimeout,
+                      .until = 15 * kTimeout};
+  const Reported report = ReportOn(NotedRun::Record(1, {cut}, refuse));
+  EXPECT_THAT(report.headline.cause,
+              testing::ContainsRegex("did not arrive for .* s \\(a connection failed: certificate has expired"));
+  EXPECT_THAT(report.lines, Contains(HasSubstr("certificate has expired")).Times(1));
+}
+
 TEST(ReportTest, CountsRefusalsAndNamesThemBesideOtherFaults) {
   const auto refuse = [](uint32_t member, int64_t second, runtime::Recorder& recorder) {
     if (member != 2 || second < 4 || second > 13) return;

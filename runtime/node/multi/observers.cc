@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/group/recorded_observer.h"
 #include "runtime/node/observer_thread.h"
 #include "runtime/recording/shared_recorder.h"
 
@@ -121,7 +122,7 @@ void ProcessObservers::OnConnected(NodeId peer, Channel channel) {
 }
 
 void ProcessObservers::OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) {
-  if (recorder_ != nullptr && channel == Channel::kMessages && was_up) {
+  if (recorder_ != nullptr && IsRecordedLoss(channel, why, was_up)) {
     recorder_->Note(traces::proto::NOTE_KIND_DISCONNECTED, peer, std::string(why.message()));
   }
   connections_.OnDisconnected(peer, channel, why, was_up);
