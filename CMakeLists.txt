@@ -21,4 +21,8 @@ if(NOT TARGET absl::base)
 endif()
 
 include(tools/cmake/rules.cmake)
-include(tools/cmake/targets.cmake)
+execute_process(
+  COMMAND "${Python3_EXECUTABLE}" -B "${PROJECT_SOURCE_DIR}/tools/cmake/generate.py"
+  OUTPUT_FILE "${PROJECT_BINARY_DIR}/targets.cmake"
+  COMMAND_ERROR_IS_FATAL ANY)
+include("${PROJECT_BINARY_DIR}/targets.cmake")

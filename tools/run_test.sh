@@ -4,7 +4,7 @@ set -euo pipefail
 work="$TEST_TMPDIR/workspace"
 mkdir -p "$work"/{tools,tests,third_party,bin,bazel-testlogs/a/b,.cache/lockstep-{etcd,prometheus}}
 cp run "$work"
-cp tools/{progress,test_report}.py "$work/tools"
+cp -RL tools/{progress.py,test_report.py,run} "$work/tools"
 cd "$work"
 touch third_party/{,test_}packages.txt
 printf '# A comment.\n//a/...\n-//a:slow\n' >tests/quick_tier.txt

@@ -1,7 +1,6 @@
 """Reads the repository's BUILD.bazel files without Bazel, by evaluating them as Python with stand-ins for the rules."""
 
 import dataclasses
-import functools
 import pathlib
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -59,7 +58,13 @@ class BuildFiles:
 
     def __init__(self, root: pathlib.Path) -> None:
         self.root = root
-        self.package = functools.cache(self._read)
+        self.packages: dict[str, dict[str, Rule]] = {}
+
+    def package(self, path: str) -> dict[str, Rule]:
+        """Returns the rules of a package by their names."""
+        if path not in self.packages:
+            self.packages[path] = self._read(path)
+        return self.packages[path]
 
     def find(self, label: str, package: str) -> Rule | None:
         """Returns the rule that a label names, following aliases, or None if it names a file."""

@@ -1,10 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Generates targets.cmake, the CMake build's list of sources, from the BUILD.bazel files.
-
-    tools/cmake/generate.py [--check]
-
-With --check it changes nothing, and exits with 1 if the list is out of date.
-"""
+"""Prints the CMake build's targets, which it derives from the BUILD.bazel files. CMakeLists.txt runs it."""
 
 import pathlib
 import posixpath
@@ -156,22 +151,9 @@ class Generator:
         for rule in roots + [self.build_files.find(label, "") for label in PROGRAMS]:
             assert rule is not None
             self.translate(rule)
-        return "# tools/cmake/generate.py generated this file from the BUILD.bazel files.\n" + "".join(self.commands)
-
-
-def main() -> int:
-    if sys.argv[1:] not in ([], ["--check"]):
-        print(__doc__, file=sys.stderr)
-        return 2
-    here = pathlib.Path(__file__).resolve().parent
-    text = Generator(here.parents[1]).generate()
-    if len(sys.argv) == 1:
-        (here / "targets.cmake").write_text(text)
-    elif (here / "targets.cmake").read_text() != text:
-        print("tools/cmake/targets.cmake is out of date: run tools/cmake/generate.py and commit the result")
-        return 1
-    return 0
+        packages = {"DIRECTORIES": [f"./{package}" for package in sorted(self.build_files.packages)]}
+        return command("lockstep_watch", "", packages) + "".join(self.commands)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    print(Generator(pathlib.Path(__file__).resolve().parents[2]).generate(), end="")

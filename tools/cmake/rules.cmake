@@ -1,7 +1,17 @@
-# This file defines the functions that targets.cmake calls. An item in LINKS is a target, a linker option, or pkg:MODULE
-# for a pkg-config module. A target that needs a missing library is left out, together with all that depend on it.
+# This file defines the functions whose calls generate.py prints. An item in LINKS is a target, a linker option, or
+# pkg:MODULE for a pkg-config module. A target that needs a missing library is left out, with all that depend on it.
 
 set(lockstep_generated_dir "${PROJECT_BINARY_DIR}/generated")
+
+# Makes the build configure again if the BUILD.bazel of one of the DIRECTORIES changes, or its set of sources.
+function(lockstep_watch)
+  cmake_parse_arguments(PARSE_ARGV 0 arg "" "" DIRECTORIES)
+  foreach(directory IN LISTS arg_DIRECTORIES)
+    cmake_path(ABSOLUTE_PATH directory BASE_DIRECTORY "${PROJECT_SOURCE_DIR}" NORMALIZE)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${directory}/BUILD.bazel")
+    file(GLOB sources CONFIGURE_DEPENDS "${directory}/*.cc")
+  endforeach()
+endfunction()
 
 # Sets `links` to the items for target_link_libraries, and `missing` to the libraries that are not installed. It records
 # the latter for the dependents of `name`.

@@ -31,7 +31,8 @@ def heavy(directories):
 
 class SmallProgramsTest(unittest.TestCase):
     def test_run_installs_exactly_their_libraries(self):
-        listed = re.search(r"^small_modules=\((.*)\)$", (ROOT / "run").read_text(), re.MULTILINE)[1].split()
+        script = (ROOT / "tools/run/packages.sh").read_text()
+        listed = re.search(r"^small_modules=\((.*)\)$", script, re.MULTILINE)[1].split()
         self.assertEqual(set(listed), needs(HARNESS)[0] | needs(CHECKER)[0])
 
     def test_harness_needs_no_rocksdb(self):
