@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Opens pages of runs in headless Chromium and uses them: see README.md.
+# Opens pages of runs in headless Chromium and uses them: see tests/README.md.
 #   browser.sh LOCKSTEP [--output=FOLDER] [FILE ...]     FILE: a trace or a scenario file
 set -euo pipefail
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Patroni and two PostgreSQL on three members of lockstepd: bootstrap, failover, death of lockstepd's leader. See README.md.
+# Patroni and two PostgreSQL on three members of lockstepd: bootstrap, failover, death of lockstepd's leader.
+# See tests/README.md.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../support/cluster.sh"

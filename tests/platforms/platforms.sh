@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./run platforms: the slow checks of other build systems, libraries and processors. See README.md.
+# ./run platforms: the slow checks of other build systems, libraries and processors. See tests/README.md.
 #
 #   ./run platforms [CHECK...]
 # shellcheck disable=SC2317  # The loop at the end calls the checks by their names.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs the test suites of Debian's Python clients for etcd against the program that LOCKSTEPD names. See README.md.
+# Runs the test suites of Debian's Python clients for etcd against the program that LOCKSTEPD names.
+# See tests/README.md.
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh is sourced.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
