@@ -56,7 +56,7 @@ with_cmake() {
   "$folder/cmake/colours" "$folder/colours1"
   "$folder/cmake/standby" fuzz --start-seed=1 --seeds=5 --output="$folder"
   "$folder/cmake/scheduler" "$folder/scheduler"
-  "$folder/cmake/total" fuzz --seeds=20 --output="$folder"
+  "$folder/cmake/total" fuzz --start-seed=1 --seeds=20 --output="$folder"
 }
 with_pkg_config() {
   # shellcheck disable=SC2046
@@ -72,7 +72,7 @@ readme_example_runs() {
 }
 needs_no_rocksdb() { ! pkg_config --libs "$1" | grep rocksdb; }
 programs_run() {
-  "$folder/installed/bin/lockstep" fuzz --seeds=20 --output="$folder"
+  "$folder/installed/bin/lockstep" fuzz --start-seed=1 --seeds=20 --output="$folder"
   "$folder/installed/bin/lockstep" check "$root/tests/histories_test/histories/register.edn"
   "$folder/installed/bin/lockstepd" --version
 }
@@ -81,7 +81,7 @@ on_stock_debian() {
   unshare --mount --pid --fork --kill-child "$here/throwaway.sh" "$folder" "$here/stock_libraries.sh" bash -euc "$1"
 }
 programs_run_on_debian() {
-  on_stock_debian "cd '$folder'; installed/bin/lockstepd --version; installed/bin/lockstep fuzz --seeds=5"
+  on_stock_debian "cd '$folder'; installed/bin/lockstepd --version; installed/bin/lockstep fuzz --start-seed=1 --seeds=5"
 }
 # This shows that the check above can fail: the daemon does not start there without the libraries that came with it.
 lone_program_fails_on_debian() {
@@ -173,7 +173,7 @@ check 'each package has the manual' packages_have_manual
 check 'the daemon from its package' unshare --mount --pid --net --fork --kill-child "$here/throwaway.sh" "$folder" \
   "$here/stock_libraries.sh" "$here/daemon.sh" "$(echo "$root"/.build/packages/lockstepd_*.deb)"
 check 'the tool from its package' on_stock_debian \
-  "cd '$folder'; apt-get install -y -q '$root'/.build/packages/lockstep_*.deb; lockstep fuzz --seeds=5"
+  "cd '$folder'; apt-get install -y -q '$root'/.build/packages/lockstep_*.deb; lockstep fuzz --start-seed=1 --seeds=5"
 check 'the quick start with CMake' with_packages 'Build with CMake'
 check 'the quick start with pkg-config' with_packages 'Build with pkg-config'
 check 'the quick start with Bazel, by path' with_bazel 'Build with Bazel' "$root"

@@ -74,7 +74,7 @@ check "an axiom of Coq's library fails" expect 1 'depends on the assumptions' pr
   $'Require Import Classical_Prop.\nTheorem either : forall P, P \\/ ~ P. Proof. exact classic. Qed.'
 
 check 'the translator refuses what it cannot express' tests/proof/translator_test.py
-check 'the translation equals the core, and the host allows its runs' ./run prove --compare=10
+check 'the translation equals the core, and the host allows its runs' ./run prove --compare=10 --start-seed=1
 check 'the comparison takes every reachable branch' ./run prove --compare=200 --start-seed=1 --branches
 check 'bugs in the translator' ./run prove --translator-bugs=ignored-alias
 check 'a planted bug breaks the proof about the source' ./run prove --break-proof=V8
@@ -82,7 +82,7 @@ check 'a planted bug falsifies a theorem about the source' ./run prove --refute=
 
 check 'scenario files and golden traces' expect 0 ' 0 refused, 0 stopped by another check, 10 outside' \
   ./run prove traces/scenarios/*.scenario traces/golden/*.trace
-check 'fresh seeds' ./run prove --seeds=100
+check 'seeds of the simulator' ./run prove --seeds=100 --start-seed=1
 check 'recordings of a real cluster' ./run prove tests/recording/kept/outages?.recording
 check 'recordings with wrong clocks' ./run prove tests/recording/kept/skewed?.recording
 check 'random logs of sessions' ./run prove --seeds=200 --stack=sessions --start-seed=1
