@@ -220,7 +220,8 @@ TEST(MapTest, ListsByClientAndCountersInQuotesAreReadAsTheirErrorsAdvise) {
       {"{'by':{'a':[{'op':'put','value':4,'start':1,'end':2},{'op':'get','value':@,'start':5,'end':6}],'none':[],"
        "'b':[{'op':'put','value':5,'start':3,'end':4}]},'seed':7}",
        "--map=records=by.*"},
-      {InTurn({"'op':'incr','arg':'4'", "'op':'incr','arg':'1'", "'op':'get','result':'@'"}), "--value-types=merged"}};
+      {InTurn({"'op':'incr','arg':'4'", "'op':'incr','arg':'1'", "'op':'get','result':'@'"}), "--value-types=merged"},
+      {InTurn({"'op':'incr','arg':'4'", "'op':'incr','arg':'1'", "'op':'get','result':@"}), "--value-types=merged"}};
   for (const auto& [text, option] : cases) {
     for (const auto& [read, status] : {std::pair("5", 0), std::pair("4", 1)}) {
       const std::string file = absl::StrReplaceAll(text, {{"@", read}});
@@ -290,6 +291,8 @@ TEST(MapTest, DescribesTheShapesOfLogs) {
        "op=cmd.0\nkey=cmd.1\ninput=cmd.2\n"},
       {"op,value,start,end\nput,4,1,2\nput,9,1,-\nput,5,3,4\nput,8,3,N/A\nget,@,5,6\n",
        "return=end\n  unknown=-\n  unknown=N/A\n"},
+      {InTurn({"'op':'put','value':4,'r':'PutOk'", "'op':'put','value':5,'r':'PutOk'", "'op':'get','r':{'GetOk':@}"}),
+       "outcome=r\n  ok=*Ok\noutput=r.GetOk\n"},
       // Release 0.4.0 printed this map.
       {"{'id':1,'s':'go','op':'put','value':4}{'id':1,'s':'bye'}{'id':2,'s':'go','op':'put','value':5}{'id':2,'s':'bye'"
        "}"

@@ -271,8 +271,8 @@ bool FieldFinder::AddMapped(Column& column, uint32_t value) {
       for (Field& inner : std::span(fields_.all).subspan(first)) {
         if (!inner.is_mapped) inner = {Role::kIgnore, inner.value, inner.column, /*is_mapped=*/true};
       }
-    } else if (is_object && role == Role::kOp) {
-      // An object with one field is a tagged union, whose tag is the function.
+    } else if (is_object && (role == Role::kOp || (role == Role::kOutcome && column.has_entries_below))) {
+      // An object with one field is a tagged union, whose tag is the function or the outcome.
       if (data[value].integer == 2 && !HasName(data, value, is_documented))
         fields_.all.push_back({role, value + 1, &column, /*is_mapped=*/true});
       Walk(column, value);

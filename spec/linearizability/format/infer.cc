@@ -72,9 +72,11 @@ absl::StatusOr<ModelKind> InferModel(const Evidence& evidence) {
   if (fitting.size() == 1) return fitting.front();
   const std::string seen = absl::StrCat("these operations (", KindsInWords(evidence), ")");
   if (fitting.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        seen, " and their answers fit none of the models; say which is meant with --model",
-        evidence.Has(K::kAdd) && evidence.read_other ? ", or for numbers in quotes, pass --value-types=merged" : ""));
+    return absl::InvalidArgumentError(
+        absl::StrCat(seen, " and their answers fit none of the models; say which is meant with --model",
+                     evidence.Has(K::kAdd) && (evidence.add_other || evidence.read_other)
+                         ? ", or for numbers in quotes, pass --value-types=merged"
+                         : ""));
   }
   std::string names;
   for (ModelKind model : fitting) {

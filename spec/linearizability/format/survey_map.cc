@@ -45,6 +45,7 @@ constexpr char kLegend[] =
 #
 # An indented MEANING=VALUE gives a value of the field above it a meaning, and * matches any text. These roles need it:
 #   op                   read, write, cas, delete, append, add, enqueue, dequeue, acquire, release, txn, ...; skip
+#                        Any other function, such as a set's `contains`, needs a model: --model=FILE.
 #   outcome, error       ok; fail (certainly no effect); unknown (it may take effect); absent (no such key);
 #                        mismatch (a cas found another value); return (another field tells)
 #   phase                invoke, return, skip, or an outcome
