@@ -33,10 +33,6 @@ headers_stand_alone() {
   printf '%s\0' "$folder"/installed/include/lockstep/*.h |
     xargs -0 -n 1 -P "$(nproc)" g++ -std=c++20 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include"
 }
-released_headers_compile() {
-  grep -oE 'lockstep/[^ ]+\.h' tests/releases/offers.bzl | sed 's/.*/#include "&"/' |
-    g++ -std=c++20 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include" -
-}
 # Links every object file of each installed library, so that the link fails if its pkg-config file omits a
 # dependency.
 libraries_are_whole() {
@@ -114,7 +110,6 @@ packages_have_manual() {
 check 'installs into an empty folder' ./run install --prefix="$folder/installed"
 check 'the manual is installed' has_manual "$folder/installed/share/doc/lockstep/manual"
 check 'each header compiles alone' headers_stand_alone
-check 'every header path of earlier releases compiles' released_headers_compile
 check 'each library is whole' libraries_are_whole
 check 'lockstep-core needs Abseil alone' needs_abseil_alone lockstep-core
 check 'lockstep-check needs Abseil alone' needs_abseil_alone lockstep-check

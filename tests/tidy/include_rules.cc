@@ -53,7 +53,6 @@ const std::vector<IncludeRule>& IncludeRules() {
        kCoreDecides,
        false},
       // CheckLayers orders the folders within runtime/ and server/.
-      {"runtime/service/", {"server/etcd/service/", "server/store/"}, {}, {}, false},
       {"runtime/", {"runtime/", "core/", "traces/"}, {"absl/", "google/protobuf/", "nlohmann/", "openssl/"}, {}, true},
       // These three are independent of the client protocol.
       {"server/common/", kProtocolNeutral, {"absl/", "google/protobuf/", "openssl/"}, {}, false},

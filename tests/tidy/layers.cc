@@ -62,12 +62,8 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "server/lockstepd",
 });
 
-// These headers only keep the include paths of earlier releases working.
-bool IsForwardingHeader(std::string_view path) {
-  return path.starts_with("runtime/service/") || path.starts_with("runtime/data/") ||
-         path.starts_with("runtime/wal/") || path.starts_with("runtime/snapshots/") ||
-         path == "runtime/driver/memory_cluster.h";
-}
+// This header only keeps the include path of an earlier release working.
+bool IsForwardingHeader(std::string_view path) { return path == "runtime/driver/memory_cluster.h"; }
 
 bool IsLayered(std::string_view path) { return TopFolder(path) == "runtime" || TopFolder(path) == "server"; }
 

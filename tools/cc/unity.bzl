@@ -78,19 +78,6 @@ def _union(rules, attribute):
 def _sources(libraries):
     return _union([native.existing_rule(library["name"] + ".srcs") for library in libraries], "srcs")
 
-def _alias_headers(library):
-    """Makes the label :NAME stand for the library that has NAME.h, as it did in earlier releases."""
-    for header in library.get("hdrs", []):
-        name = header.lstrip(":")[:-len(".h")]
-        if not native.existing_rule(name):
-            native.alias(
-                name = name,
-                testonly = library.get("testonly", False),
-                actual = library["name"],
-                tags = ["manual"],
-                visibility = library.get("visibility") or None,
-            )
-
 def _build_tests(name, tests):
     cc_binary(
         name = name,
@@ -107,8 +94,6 @@ def unity_build():
     rules = native.existing_rules().values()
     libraries = [rule for rule in rules if _LIBRARY_TAG in rule.get("tags", [])]
     tests = [rule for rule in rules if _TEST_TAG in rule.get("tags", [])]
-    for library in libraries:
-        _alias_headers(library)
     count = _part_count(tests)
     for i in range(count):
         _build_tests("tests%d" % i, tests[i * len(tests) // count:(i + 1) * len(tests) // count])

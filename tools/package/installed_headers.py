@@ -37,7 +37,7 @@ def main() -> int:
     for path in sorted(found - listed):
         print(f"{path} would become public: include it only from .cc files, or run {file.with_suffix('.py')} --add")
     for path in sorted(listed - found):
-        print(f"{path} is no longer installed: include it again, or forward it in tools/package/public_headers.py")
+        print(f"{path} is no longer installed: if the reference does not show it, remove it from {file.name}")
     return int(listed != found)
 
 

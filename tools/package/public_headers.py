@@ -4,8 +4,7 @@
     public_headers.py ROOT HEADER DIR
 
 HEADER is include/lockstep/NAME.h of the tree at ROOT. It becomes DIR/lockstep/NAME.h, and each header PATH that is
-included from there DIR/lockstep/PATH. A header that has moved since a release also gets a forwarding header at its
-former path. Exits with 1 if one of them needs a generated header: those are not public.
+included from there DIR/lockstep/PATH. Exits with 1 if one of them needs a generated header: those are not public.
 """
 
 import pathlib
@@ -14,19 +13,6 @@ import sys
 
 INCLUDE = re.compile(r'^#include "([^"]+)"$', re.MULTILINE)
 
-# Some headers have moved since they were released. This table maps their current path prefix to their former one.
-FORMER_PREFIXES = {
-    "runtime/group/bootstrap/": "runtime/founding/",
-    "runtime/group/clients/": "runtime/clients/",
-    "runtime/group/data_directory.h": "runtime/driver/data_directory.h",
-    "runtime/group/members.h": "runtime/members/members.h",
-    "runtime/storage/blobs/": "runtime/data/",
-    "runtime/storage/snapshots/": "runtime/snapshots/",
-    "runtime/storage/wal/": "runtime/wal/",
-    "server/etcd/service/keys.h": "runtime/service/keys.h",
-}
-# The installed copies of these headers have always declared more than the first release's did in the source tree.
-ADDED_INCLUDES = {"runtime/driver/requests.h": '#include "runtime/driver/answer.h"\n'}
 # This text precedes a header's first include of Abseil, so that programs need no compiler option for its old release.
 ABSEIL_PRELUDE = """\
 // Abseil 2022 uses uintptr_t without including its header, and includes <ciso646>, which has a #warning.
@@ -67,12 +53,8 @@ def copy(root: pathlib.Path, header: str, folder: pathlib.Path) -> None:
             return f'#include "lockstep/{name}"'
 
         target = folder / "lockstep" / path.removeprefix("include/lockstep/")
-        text = INCLUDE.sub(ours, (root / path).read_text() + ADDED_INCLUDES.get(path, ""))
+        text = INCLUDE.sub(ours, (root / path).read_text())
         write(target, ABSEIL_INCLUDE.sub(ABSEIL_PRELUDE, text, count=1))
-        for current, former in FORMER_PREFIXES.items():
-            if path.startswith(current):
-                forwarding = f'// This header has moved.\n#include "lockstep/{path}"\n'
-                write(folder / "lockstep" / (former + path.removeprefix(current)), forwarding)
 
 
 if __name__ == "__main__":
