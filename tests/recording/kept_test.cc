@@ -41,6 +41,14 @@ TEST(KeptRecordings, AreReadWhole) {
   EXPECT_EQ(StepsIn(kDirectory + "joined.recording"), 871u);
 }
 
+// Three daemons of release 0.4.0 (004e1987) wrote these files. Member 1 was killed and restarted.
+TEST(KeptRecordings, OfTheLastReleaseAreReadWhole) {
+  uint64_t steps = 0;
+  for (const char* member : {"1-early", "1", "2", "3"})
+    steps += StepsIn(kDirectory + "released" + member + ".recording");
+  EXPECT_EQ(steps, 487u);
+}
+
 class Lost final : public IncidentObserver {
  public:
   void OnMoment(const Happened& happened) override {
@@ -55,6 +63,8 @@ TEST(KeptRecordings, CanBeReplayed) {
   for (const std::vector<std::string>& members :
        {std::vector<std::string>{kDirectory + "night1.recording", kDirectory + "night2.recording",
                                  kDirectory + "night3.recording"},
+        {kDirectory + "released1-early.recording", kDirectory + "released1.recording",
+         kDirectory + "released2.recording", kDirectory + "released3.recording"},
         {kDirectory + "joined.recording"}}) {
     auto incident = Incident::Open(members);
     ASSERT_TRUE(incident.ok()) << incident.status();
