@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds programs against Lockstep as its users do: see README.md. The last line is `N passed, N failed`.
+# Builds programs against Lockstep as its users do: see tests/README.md. The last line is `N passed, N failed`.
 # shellcheck disable=SC2317  # `check` calls functions by their names.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
