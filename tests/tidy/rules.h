@@ -44,8 +44,10 @@ void CheckPreprocessor(const SourceTree& tree, Violations& violations);
 // No marker of unfinished work and no path of somebody's machine, in any language.
 void CheckText(const SourceTree& tree, Violations& violations);
 
-// Each folder that holds code has a README.md.
-void CheckReadmes(const SourceTree& tree, Violations& violations);
+inline constexpr int kReadmesMax = 60;
+
+// The tree has at most kReadmesMax files named README.md: one for each part or subsystem, not for each folder.
+void CheckReadmeCount(const SourceTree& tree, Violations& violations);
 
 // No two headers define a class of the same qualified name. The linker would silently mix their functions.
 void CheckClassNames(const SourceTree& tree, Violations& violations);

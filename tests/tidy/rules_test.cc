@@ -11,6 +11,7 @@
 namespace lockstep::tidy {
 namespace {
 
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
@@ -155,17 +156,23 @@ TEST(CheckTextTest, FindsUnfinishedWorkAndMachinePathsInAnyLanguage) {
   EXPECT_THAT(Check(CheckText, "README.md", "see ./run help"), IsEmpty());
 }
 
-TEST(CheckReadmesTest, WantsOneInEachFolderWithCodeAndAboveIt) {
-  EXPECT_THAT(Check(CheckReadmes, "spec/linearizability/check.cc", ""), SizeIs(2));
+TEST(CheckReadmeCountTest, RefusesMoreThanSixty) {
+  SourceTree tree = {MakeSourceFile("core/log.cc", ""), MakeSourceFile("NOT_README.md", "")};
+  for (int i = 0; i < 60; ++i) tree.push_back(MakeSourceFile("part" + std::to_string(i) + "/README.md", ""));
   Violations violations;
-  CheckReadmes({MakeSourceFile("core/README.md", ""), MakeSourceFile("core/log.cc", "")}, violations);
+  CheckReadmeCount(tree, violations);
   EXPECT_THAT(violations, IsEmpty());
+
+  tree.push_back(MakeSourceFile("README.md", ""));
+  CheckReadmeCount(tree, violations);
+  ASSERT_THAT(violations, ElementsAre(StartsWith("README.md:1: the tree has 61 READMEs")));
+  EXPECT_THAT(CheckAll(tree), Contains(violations.front()));
 }
 
 TEST(CheckAllTest, RunsEveryRule) {
   const std::string text =
       "#include \"sim/x.h\"\nstd::mutex m;\n#if 0\n// " + std::string("FIX") + "ME\n" + std::string(500, '\n');
-  EXPECT_THAT(CheckAll({MakeSourceFile("core/log.cc", text)}), SizeIs(6));
+  EXPECT_THAT(CheckAll({MakeSourceFile("core/log.cc", text)}), SizeIs(5));
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 #include <cctype>
 #include <filesystem>
 #include <map>
-#include <set>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
@@ -72,25 +71,12 @@ void CheckText(const SourceTree& tree, Violations& violations) {
   }
 }
 
-void CheckReadmes(const SourceTree& tree, Violations& violations) {
-  std::set<std::string> with_code;
-  std::set<std::string> with_readme;
-  for (const SourceFile& file : tree) {
-    const std::filesystem::path path(file.path);
-    const std::string folder = path.parent_path().generic_string();
-    if (path.filename() == "README.md") {
-      with_readme.insert(folder);
-    } else if (IsCpp(file.path) || path.extension() == ".proto" || path.extension() == ".tla") {
-      with_code.insert(folder);
-      with_code.insert(std::string(TopFolder(file.path)));
-    }
-  }
-  for (const std::string& folder : with_code) {
-    if (with_readme.contains(folder)) continue;
-    violations.push_back(absl::StrCat(folder,
-                                      "/README.md:1: missing; say what the folder is for, its files in "
-                                      "reading order, its contract"));
-  }
+void CheckReadmeCount(const SourceTree& tree, Violations& violations) {
+  const auto count = std::ranges::count_if(
+      tree, [](const SourceFile& file) { return std::filesystem::path(file.path).filename() == "README.md"; });
+  if (count <= kReadmesMax) return;
+  violations.push_back(absl::StrCat("README.md:1: the tree has ", count, " READMEs, and may have ", kReadmesMax,
+                                    "; make the new one a section of the nearest README above it"));
 }
 
 void CheckClassNames(const SourceTree& tree, Violations& violations) {
@@ -123,7 +109,7 @@ Violations CheckAll(const SourceTree& tree) {
   CheckStackQuestions(tree, violations);
   CheckPreprocessor(tree, violations);
   CheckText(tree, violations);
-  CheckReadmes(tree, violations);
+  CheckReadmeCount(tree, violations);
   CheckClassNames(tree, violations);
   return violations;
 }
