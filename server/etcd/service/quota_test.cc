@@ -101,6 +101,25 @@ TEST_F(QuotaTest, CountsTheValuesOfElections) {
   EXPECT_TRUE(IsFull());
 }
 
+TEST_F(QuotaTest, WritesThatWaitLongForRoomAreSeldomTriedAgain) {
+  Start(16 * kMebibyte);
+  const auto tasks_in_ten_seconds = [this] {
+    int tasks = 0;
+    cluster_.clock().Advance(5'000'000);
+    cluster_.clock().RunUntil([&] { return ++tasks < 0; }, 10'000'000);
+    return tasks;
+  };
+  const int idle = tasks_in_ten_seconds();
+  v3electionpb::CampaignRequest campaign;
+  campaign.set_value(std::string(kMebibyte / 2, 'v'));
+  for (int i = 0; i < 30; ++i)
+    cluster_.Begin(1, "/v3electionpb.Election/Campaign")->Write(campaign.SerializeAsString());
+  const int tasks = tasks_in_ten_seconds() - idle;
+  // The candidates in line keep their reservations, so the others have written no key.
+  ASSERT_LT(cluster_.keys(1).revision(), 20);
+  EXPECT_LT(tasks, 2000);
+}
+
 TEST_F(QuotaTest, CountsWritesInFlightWithTheValuesThatTheyCopy) {
   Start(4 * kMebibyte);
   ASSERT_TRUE(Succeeds("/etcdserverpb.KV/Put", put_));

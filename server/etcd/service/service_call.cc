@@ -12,7 +12,10 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kPostponeMicros = 10'000;
+// Each attempt parses the request again, and a call may wait for as long as another holds a lock. So the pause before
+// the next attempt is an eighth of the time waited so far, within these bounds.
+constexpr int64_t kPostponeMicrosMin = 10'000;
+constexpr int64_t kPostponeMicrosMax = 500'000;
 constexpr size_t kShortBytes = 64 << 10;
 
 const google::protobuf::Descriptor& RequestTypeOf(std::string_view name) {
@@ -120,13 +123,15 @@ class ServiceMethods::Stream final : public RpcStream {
 };
 
 void ServiceMethods::Deliver(const ServiceUnary& method, std::string_view request,
-                             const std::shared_ptr<ServiceCall>& call, std::shared_ptr<std::string> kept) {
+                             const std::shared_ptr<ServiceCall>& call, std::shared_ptr<std::string> kept,
+                             int64_t waited_micros) {
   call->may_postpone_ = true;
   method(request, call);
   if (std::exchange(call->may_postpone_, false)) return;
   if (kept == nullptr) kept = std::make_shared<std::string>(request);
-  call->context_.scheduler.RunAfter(kPostponeMicros, [method, kept, call] {
-    if (!call->ended()) Deliver(method, *kept, call, kept);
+  const int64_t micros = std::clamp(waited_micros / 8, kPostponeMicrosMin, kPostponeMicrosMax);
+  call->context_.scheduler.RunAfter(micros, [method, kept, call, waited = waited_micros + micros] {
+    if (!call->ended()) Deliver(method, *kept, call, kept, waited);
   });
 }
 

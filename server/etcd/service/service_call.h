@@ -91,7 +91,7 @@ class ServiceMethods {
 
   // Calls `method`, and does so again later for as long as it postpones the call. `kept` may own `request`.
   static void Deliver(const ServiceUnary& method, std::string_view request, const std::shared_ptr<ServiceCall>& call,
-                      std::shared_ptr<std::string> kept = nullptr);
+                      std::shared_ptr<std::string> kept = nullptr, int64_t waited_micros = 0);
 
   ServiceContext& context_;
   RpcMethods methods_;
