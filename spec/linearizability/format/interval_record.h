@@ -27,8 +27,8 @@ struct RecordContext {
   bool has_swapped_flags = false;  // If true, the flag "swapped" tells how the file's comparisons ended.
   bool has_unused_result = false;  // If true, the function's result is only the zero that Go writes for every function.
   bool has_nonzero_result = false;  // If true, some record of the function has a result that is not zero.
-  bool ok_is_general = false;      // If false, only conditional functions such as cas ever set the flag "ok".
-  bool reads_nil_as_ok = false;    // If true, a read of an absent key has a true flag "ok", so a false one is an error.
+  bool ok_is_general = false;       // If false, only conditional functions such as cas ever set the flag "ok".
+  bool reads_nil_as_ok = false;  // If true, a read of an absent key has a true flag "ok", so a false one is an error.
   bool silence_is_unknown = false;  // If true, a silent record of the function has an unknown outcome.
   bool old_is_optional = false;  // If true, only some writes have the field `old`, so even a zero may be a condition.
   bool is_padded = true;  // If true, every function has the flag "swapped", though only a conditional one uses it.
