@@ -231,6 +231,13 @@ TEST(MapTest, ListsByClientAndCountersInQuotesAreReadAsTheirErrorsAdvise) {
   }
 }
 
+TEST(MapTest, NoWordVanishesInAnOpenQuote) {
+  const std::string text = InTurn({"'cmd':'put k 4 \\'NX'", "'cmd':'get k','res':4"});
+  const Printed printed = CheckTexts({text}, {"--map=op=cmd.0,key=cmd.1,input=cmd.2"});
+  EXPECT_EQ(printed.status, 3);
+  EXPECT_THAT(printed.text, HasSubstr("unknown field \"cmd.3\""));
+}
+
 TEST(MapTest, APassSaysIfNoReadCouldFail) {
   const std::string lost = InTurn({"'tag':'a','op':'put','value':4", "'tag':'b','op':'get','value':null"});
   EXPECT_THAT(CheckTexts({lost}, {"--map=key=tag"}).text, HasSubstr("no read could have failed"));

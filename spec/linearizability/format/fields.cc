@@ -58,7 +58,8 @@ uint32_t AddWords(Data& data, uint32_t index) {
   std::istringstream text{std::string(data[index].text)};
   const uint32_t list = data.Begin(Kind::kVector, offset);
   int64_t count = 0;
-  for (std::string word; text >> std::quoted(word); ++count) {
+  // A quote that is not closed fails the stream, and leaves the rest of the text in `word`.
+  for (std::string word; text >> std::quoted(word) || !word.empty(); ++count, word.clear()) {
     const uint32_t item = data.size();
     AddCell(word, offset, data);
     data.at(item).cell = data.Keep(word);
