@@ -84,7 +84,7 @@ TEST_F(SilentPeerTest, CallsBehindAnUnansweredPingDoNotExtendTheWait) {
   EXPECT_EQ(loss_, "no answer for 2500 ms");
 }
 
-TEST_F(SilentPeerTest, AMemberWaitsLongerEachTimeForAPingBehindData) {
+TEST_F(SilentPeerTest, AMemberWaitsNoLongerForAPingBehindData) {
   Greet({runtime::EncodeHelloReply({.version = runtime::kProtocolVersionPings})});
   runtime::Outgoing outgoing(clock_, entropy_, *this, "member:1",
                              {.unsent_bytes_max = 1,
@@ -93,9 +93,9 @@ TEST_F(SilentPeerTest, AMemberWaitsLongerEachTimeForAPingBehindData) {
                               .ping_micros = 100'000,
                               .silence_micros = 1'000'000},
                              {.connected = [] {}, .lost = lost_, .trouble = [](const auto&, bool) {}});
-  for (const auto& [bytes, millis] : {std::pair{100'000, 1100}, {100'000, 2100}, {10, 1100}, {100'000, 4100}}) {
+  for (const int bytes : {100'000, 100'000, 10}) {
     outgoing.Send({SharedBytes(std::string(bytes, 'x'))}, /*urgent=*/false);
-    EXPECT_EQ(AwaitLoss(), "no answer for " + std::to_string(millis) + " ms");
+    EXPECT_EQ(AwaitLoss(), "no answer for 1100 ms");
   }
 }
 

@@ -7,14 +7,9 @@
 #include "core/check.h"
 
 namespace lockstep::runtime {
-namespace {
-
-constexpr int64_t kPatienceMax = 16;
-
-}  // namespace
 
 void LinkProgress::OnConnecting() {
-  if (std::exchange(stage_, Stage::kConnecting) != Stage::kUp) patience_ = 1;
+  stage_ = Stage::kConnecting;
   silent_ticks_ = unanswered_ticks_ = 0;
   is_pinged_ = is_backlogged_ = is_socket_full_ = false;
   pinged_bytes_ = confirmed_bytes_ = sent_bytes_;
@@ -56,14 +51,11 @@ absl::Status LinkProgress::Tick(size_t unsent_bytes) {
     if (unanswered_ticks_ * options_.ping_micros < micros_max) return absl::OkStatus();
     return absl::DeadlineExceededError("no connection within the time allowed");
   }
-  if (silent_micros() > options_.silence_micros * (is_ping_behind_data() ? patience_ : 1) + travel_micros) {
-    if (is_ping_behind_data()) patience_ = std::min(2 * patience_, kPatienceMax);
+  if (silent_micros() > options_.silence_micros + travel_micros) {
     return absl::DeadlineExceededError(absl::StrCat("no answer for ", silent_micros() / 1000, " ms"));
   }
   is_backlogged_ = is_ping_behind_data() && unanswered_ticks_ > round_trip_ticks_;
   is_socket_full_ = unsent_bytes >= kLoadBytes;
-  calm_ticks_ = is_backlogged_ ? 0 : calm_ticks_ + 1;
-  if (calm_ticks_ * options_.ping_micros > kPatienceMax * options_.silence_micros) patience_ = 1;
   return absl::OkStatus();
 }
 

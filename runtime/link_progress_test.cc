@@ -59,22 +59,5 @@ TEST_F(LinkProgressTest, AHandshakeGetsTwiceTheTimeOfConnectingMore) {
   EXPECT_EQ(CountSilentTicks(), 19);
 }
 
-TEST_F(LinkProgressTest, ThePatienceForAnEarlierReleaseEndsWhileTheLinkIsIdle) {
-  const auto count_ticks_behind_data = [this] {
-    progress_.OnSent(LinkProgress::kLoadBytes);
-    const int ticks = CountSilentTicks();
-    Connect();
-    return ticks;
-  };
-  Connect();
-  EXPECT_EQ(count_ticks_behind_data(), 4);
-  EXPECT_EQ(count_ticks_behind_data(), 8);
-  for (int tick = 0; tick < 100; ++tick) {
-    ASSERT_TRUE(Tick());
-    progress_.OnEcho();
-  }
-  EXPECT_EQ(count_ticks_behind_data(), 4);
-}
-
 }  // namespace
 }  // namespace lockstep::runtime

@@ -69,13 +69,12 @@ absl::Status CheckNoGroupIsMissing(const Survey& listing) {
       {runtime::Remedy::Action::kRestore});
 }
 
-// Fails if nothing shows that the cluster has ever had `number`. A process of an earlier release cannot tell.
+// Fails if nothing shows that the cluster has ever had `number`.
 absl::Status CheckIsKnown(const Survey& listing, uint32_t number) {
-  const auto may_know = [number](const runtime::ProcessReport& process) {
-    const std::vector<uint64_t>& known = process.known_processes;
-    return process.status.ok() && (known.empty() || std::ranges::binary_search(known, number));
+  const auto knows = [number](const runtime::ProcessReport& process) {
+    return process.status.ok() && std::ranges::binary_search(process.known_processes, number);
   };
-  if (std::ranges::any_of(listing.processes, may_know) || !ChooseReplacements(listing, number, number).empty())
+  if (std::ranges::any_of(listing.processes, knows) || !ChooseReplacements(listing, number, number).empty())
     return absl::OkStatus();
   return runtime::WithRemedy(absl::NotFoundError(absl::StrCat("no process that responds has ever heard of process ",
                                                               number, ": check the number", listing.DescribeSilence())),

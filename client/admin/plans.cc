@@ -72,11 +72,9 @@ Decision RefuseRestore(const Survey& survey, const ReplicaReport& replica) {
                 {Remedy::Action::kRemoveReplica, process});
 }
 
-// Returns true if a restore as `kind` may continue with `replica`. Earlier releases report neither a restore nor an
-// identity, and decide by themselves.
+// Returns true if a restore as `kind` may continue with `replica`.
 bool MayContinueRestore(const ReplicaReport& replica, const std::string& kind) {
-  const bool is_unreported = CannotStart(replica) && replica.identity == 0 && !replica.is_founding;
-  return replica.kind == kind && (replica.is_restoring || replica.is_changing || is_unreported);
+  return replica.kind == kind && (replica.is_restoring || replica.is_changing);
 }
 
 // Until the group has stored its members' addresses, a founder that has restarted needs them again. Returns `wait`, in

@@ -242,7 +242,7 @@ TEST(FrameTest, LargePayloadsStayWhereTheyArrive) {
   EXPECT_EQ(*DecodeMessage(frames[1]), envelope);
 }
 
-Hello SomeHello() { return {1, 1, 42, {1, 0}, {2, 3}, Channel::kSnapshots, "host:1", 0, 0, 77}; }
+Hello SomeHello() { return {2, 2, 42, {1, 0}, {2, 3}, Channel::kSnapshots, "host:1", 0, 375, 77}; }
 
 TEST(HelloTest, ComesBackAsItWas) {
   FrameReader reader(FrameLimits{});
@@ -258,7 +258,7 @@ TEST(HelloTest, ComesBackAsItWas) {
 
 TEST(HelloTest, TheAnswerSaysWhatIsWrong) {
   const auto reason = [](const Hello& hello) { return AnswerHello(hello, 42, {2, 3}).reason; };
-  EXPECT_EQ(AnswerHello(SomeHello(), 42, {2, 3}), (HelloReply{1, "", {2, 3}}));
+  EXPECT_EQ(AnswerHello(SomeHello(), 42, {2, 3}), (HelloReply{2, "", {2, 3}}));
   Hello hello = SomeHello();
   hello.cluster = 7;
   EXPECT_NE(reason(hello).find("cluster 000000000000002a, not to 0000000000000007"), std::string::npos);

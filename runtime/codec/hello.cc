@@ -34,7 +34,7 @@ HelloReply Refuse(NodeId self, std::string reason) { return {0, std::move(reason
 SharedBytes EncodeHello(const Hello& hello) {
   proto::Hello out;
   out.set_magic(kMagic);
-  out.set_version_min(hello.version_min);
+  out.set_version_min(std::max(hello.version_min, kProtocolVersionPings));
   out.set_version_max(hello.version_max);
   out.set_cluster(hello.cluster);
   Put(hello.source, *out.mutable_source());

@@ -59,16 +59,6 @@ TEST_F(GroupTest, ALateAnswerDoesNotConfirmAnotherAddress) {
   EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable);
 }
 
-TEST_F(GroupTest, AReleasedNodesAnswerWithoutAnAddressCounts) {
-  Bootstrap();
-  At(2).peers().SetNoteReceiver(0, Topic::kMembers, nullptr);
-  const absl::Status status = Await([this](const AnswerDone& done) {
-    At(1).AddMember(Id(2), AddressOf(2), done);
-    At(2).peers().SendNote(0, Topic::kMembers, Id(1), "!");
-  });
-  EXPECT_EQ(status, absl::OkStatus());
-}
-
 TEST_F(GroupTest, TheLeaderCanSetItsOwnAddress) {
   Bootstrap();
   ASSERT_EQ(Add(1, 1, "first:1"), absl::OkStatus());

@@ -19,10 +19,10 @@ constexpr int kJoinTries = 25;
 constexpr size_t kAddressBytesMax = 300;
 
 // The first byte of a message is its kind.
-constexpr char kProbe = '?';          // The payload is the address being probed. Earlier releases omit it.
-constexpr char kProbeResponse = '!';  // The payload echoes the probed address. Earlier releases omit it.
+constexpr char kProbe = '?';          // The payload is the address being probed.
+constexpr char kProbeResponse = '!';  // The payload echoes the probed address.
 constexpr char kAmIMember = 'm';
-// Earlier releases ignore these two. The request has the index of the sender's configuration. Each response has the
+// Release 0.4.0 ignores these two. The request has the index of the sender's configuration. Each response has the
 // index of a later one, and a member's number, incarnation and address in it.
 constexpr char kAddressRequest = 'a';
 constexpr char kAddressResponse = 'A';
@@ -123,7 +123,7 @@ void Members::AbandonJoin(NodeId node) {
   }
   Refuse(absl::UnavailableError(
              absl::StrCat("no response from node ", ToString(node), " at ", joining.address, ": start it, then add it",
-                          EpochOf(host_.state().current_term) != 0 ? ". It needs a release after 0.3.0" : "",
+                          EpochOf(host_.state().current_term) != 0 ? ". It needs release 0.4.0 or later" : "",
                           trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"))),
          std::move(joining.done));
 }
@@ -315,7 +315,7 @@ void Members::Receive(NodeId source, std::string_view bytes) {
       return Send(source, kProbeResponse, text);
     case kProbeResponse:
       // Ignore a late response to an earlier probe of another address: it does not prove that the new address works.
-      if (joining_.contains(source) && (text.empty() || text == joining_.at(source).address)) Join(source);
+      if (joining_.contains(source) && text == joining_.at(source).address) Join(source);
       return;
     case kAmIMember:
       return TellIfRemoved(source);

@@ -67,9 +67,8 @@ void Outgoing::Open() {
   if (stage_ == Stage::kIdle && !timer_.is_set()) Connect();
 }
 
-// A node of the first release confirms nothing.
 uint64_t Outgoing::unconfirmed_bytes() const {
-  return stage_ == Stage::kUp && timer_.is_set() ? queued_bytes_ + progress_.unconfirmed_bytes() : 0;
+  return stage_ == Stage::kUp ? queued_bytes_ + progress_.unconfirmed_bytes() : 0;
 }
 
 bool Outgoing::lags() const { return unconfirmed_bytes() >= (progress_.is_backlogged() ? 1 : kLagBytes); }
@@ -199,8 +198,6 @@ void Outgoing::TakeReply(const Frame& frame) {
   progress_.OnUp();
   queued_bytes_ += std::exchange(repeatable_bytes_, 0);
   for (; !repeatable_.empty(); repeatable_.pop_back()) others_.push_front(std::move(repeatable_.back()));
-  // One of the first release says nothing more: its connections are TCP's to judge.
-  if (reply->version < kProtocolVersionPings) timer_.Stop();
   callbacks_.connected();
   Refill();
 }
@@ -220,9 +217,8 @@ void Outgoing::Pump() {
     LOCKSTEP_CHECK(queued_bytes_ >= next.bytes);
     queued_bytes_ -= next.bytes;
     progress_.OnSent(next.bytes);
-    // A node of the first release confirms nothing.
-    if (next.token != nullptr && timer_.is_set()) unpinged_tokens_.push_back(std::move(next.token));
-    if (next.is_repeatable && timer_.is_set()) Keep({.parts = next.parts, .bytes = next.bytes});
+    if (next.token != nullptr) unpinged_tokens_.push_back(std::move(next.token));
+    if (next.is_repeatable) Keep({.parts = next.parts, .bytes = next.bytes});
     connection_->Write(std::move(next.parts));
   }
 }

@@ -86,7 +86,7 @@ void Peers::Incoming::ReviewSoon() {
   review_timer_.Set(0, [this] { Review(); });
 }
 
-// The refusal follows a reply that has accepted the hello. Earlier releases close the connection without reading it.
+// The refusal follows a reply that has accepted the hello. Release 0.4.0 closes the connection without reading it.
 void Peers::Incoming::Disbelieve() {
   if (is_believed()) return Review();
   const Peer& peer = *FindPeer();
@@ -279,11 +279,6 @@ std::optional<uint32_t> Peers::ApplicationVersionOf(NodeId peer) const {
     if (!incoming->is_from(peer) || !incoming->is_believed()) continue;
     if (incoming->hello()->channel == Channel::kMessages) return ApplicationVersion(*incoming->hello());
   }
-  // A node of the first release connects only when it has a Raft message to send, so its reply to a hello counts too.
-  const auto at = peers_.find(peer);
-  if (at == peers_.end()) return std::nullopt;
-  const std::unique_ptr<Outgoing>& outgoing = at->second->channels[static_cast<size_t>(Channel::kMessages)];
-  if (outgoing != nullptr && outgoing->reaches_first_release()) return kProtocolVersionMin;
   return std::nullopt;
 }
 

@@ -581,40 +581,6 @@ TEST_F(PeersTest, ANoteTakesTheOtherConnectionWhileEntriesAreLate) {
   EXPECT_EQ(two->received.size(), 1u);
 }
 
-// One that speaks version 1 answers no pings, and must not be sent any.
-TEST_F(PeersTest, APeerOfTheFirstReleaseIsNotAsked) {
-  class FirstRelease final : public ConnectionHandler {
-   public:
-    void OnConnected() override {}
-    std::span<char> SpaceForBytes() override { return reader.Space(); }
-    void OnBytes(size_t count) override {
-      reader.Filled(count);
-      while (const auto frame = *reader.Next()) {
-        kinds.push_back(frame->kind);
-        if (frame->kind == FrameKind::kHello) connection->Write({EncodeHelloReply({1, "", {3, 0}})});
-      }
-    }
-    void OnProgress() override {}
-    void OnClosed(const absl::Status&) override { closed = true; }
-    std::unique_ptr<Connection> connection;
-    FrameReader reader{FrameLimits{}};
-    std::vector<FrameKind> kinds;
-    bool closed = false;
-  };
-  MemoryHost host(network, clock, "3");
-  FirstRelease old;
-  const auto listener = host.Listen("node:3", [&old](std::unique_ptr<Connection> connection) {
-    old.connection = std::move(connection);
-    old.connection->SetHandler(old);
-  });
-  one.peers->SetAddress({3, 0}, "node:3");
-  one.peers->Send({7, {{1, 0}, {3, 0}, 3, Heartbeat{0, 1}}, {}});
-  clock.Advance(10'000'000);
-  EXPECT_EQ(old.kinds, (std::vector<FrameKind>{FrameKind::kHello, FrameKind::kMessage}));
-  EXPECT_FALSE(old.closed);
-  EXPECT_TRUE(one.lost.empty());
-}
-
 TEST_F(PeersTest, AttemptsComeLaterAndLaterAndEachNodeAtItsOwnTime) {
   lines.cut = true;
   Node three(clock, network, {3, 0}, 42);

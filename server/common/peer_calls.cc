@@ -97,8 +97,6 @@ void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
     return pieces_.Send(source.node, EncodeHead(encoded, reply.body.size()), reply.body);
   }
   if (!reply.body.empty()) encoded.set_body(reply.body.data(), reply.body.size());
-  // An earlier release repeats a refused request under the same id, so a second refusal could have it applied twice.
-  if (reply.not_leader) return pieces_.Send(source.node, message.SerializeAsString());
   pieces_.SendRepeatable(source.node, message.SerializeAsString());
 }
 

@@ -23,7 +23,7 @@ class PeerCallsTest : public testing::Test, public SideChannel {
   void Send(NodeId /*peer*/, std::string bytes) override { sent.push_back(std::move(bytes)); }
   void SendRepeatable(NodeId /*peer*/, std::string bytes) override { sent.insert(sent.end(), 2, bytes); }
   void Reply() { calls.Reply({kPeer, 9, kStart}, {.status = {RpcCode::kOk, "words"}, .body = SharedBytes(body)}); }
-  // Returns the test's reply in protobuf's standard serialization, which is what earlier releases sent to peers.
+  // Returns the test's reply in protobuf's standard serialization.
   std::string Encoded() const {
     proto::PeerMessage message;
     message.mutable_reply()->set_id(9);
@@ -63,11 +63,11 @@ TEST_F(PeerCallsTest, SendsALongReplyAsPlainProtobufOnePiecePerIteration) {
   EXPECT_TRUE(whole == Encoded());
 }
 
-TEST_F(PeerCallsTest, OnlyAFinalReplyMayBeRepeated) {
-  calls.Reply({kPeer, 9, kStart}, {.not_leader = true});
-  EXPECT_EQ(std::exchange(sent, {}).size(), 1U);
-  calls.Reply({kPeer, 9, kStart}, {});
-  EXPECT_EQ(sent.size(), 2U);
+TEST_F(PeerCallsTest, AShortReplyMayBeRepeated) {
+  for (const bool not_leader : {true, false}) {
+    calls.Reply({kPeer, 9, kStart}, {.not_leader = not_leader});
+    EXPECT_EQ(std::exchange(sent, {}).size(), 2U);
+  }
 }
 
 TEST_F(PeerCallsTest, ReassemblesReorderedAndDuplicatedPieces) {

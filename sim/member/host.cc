@@ -306,8 +306,7 @@ void Host::OnReady() {
   };
   // The cluster version cannot rise without every member.
   const bool awaits_member = !status.allows_sasl && std::ranges::any_of(state()->configuration().Members(), is_absent);
-  const bool may_await_operator =
-      awaits_member || status.is_corrupt || context_.has_fault(Fault::kVersionChange) || store()->is_downgraded();
+  const bool may_await_operator = awaits_member || status.is_corrupt || context_.has_fault(Fault::kVersionChange);
   if (!status.why_unavailable.empty() && !may_await_operator) {
     Fail("HealthTruthful", "the member is ready, but refuses ZooKeeper's clients: " + status.why_unavailable);
   }

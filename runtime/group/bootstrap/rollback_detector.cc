@@ -136,13 +136,7 @@ void RollbackDetector::Guard(const Guarded& guarded) {
 bool RollbackDetector::Admits(NodeId peer) {
   if (refused_) return false;
   Contact& contact = contacts_[peer];
-  if (contact.needs_answer || !contact.is_admitted) {
-    // The first release has no handshake.
-    if (contact.objection.ok() && roster_.ancestry.empty() && host_.peers.ApplicationVersionOf(peer) == 1U) {
-      contact.is_admitted = contact.was_admitted = true;
-    }
-    if (!contact.was_asked) Greet(peer, /*asks=*/true);
-  }
+  if ((contact.needs_answer || !contact.is_admitted) && !contact.was_asked) Greet(peer, /*asks=*/true);
   return contact.is_admitted;
 }
 

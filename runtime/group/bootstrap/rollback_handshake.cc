@@ -10,18 +10,15 @@
 namespace lockstep::runtime {
 namespace {
 
-// The first byte of a message is its kind. Earlier releases ignore the first two kinds.
+// The first byte of a message is its kind.
 constexpr char kRosterRequest = 'R';  // The payload is the sender's roster. The receiver answers with its own.
 constexpr char kRosterReport = 'r';   // The payload is the sender's roster.
 constexpr char kRefused = '-';        // The sender is stopping, because the receiver has proved that it has forgotten.
 // This note stops a former member after a forced restart, even if one of the two knows no ancestry.
 constexpr std::string_view kSuperseded = "\1superseded";
-// Earlier releases exchange only the receiver's position, in these two kinds.
-constexpr std::string_view kPositionRequest = "?";
-constexpr std::string_view kPositionResponse = "!";
-// Earlier releases skip the empty line and answer. This release ignores the message, and answers the roster instead.
-constexpr std::string_view kPositionRequestToEarlierRelease = "?\n";
-// The payload is the result of removal::EncodeAbsence. The prefix makes earlier releases ignore it.
+// Release 0.4.0 sends a request for a position and its census with this prefix. They need no answer.
+constexpr std::string_view kIgnoredPrefix = "?\n";
+// The payload is the result of removal::EncodeAbsence.
 constexpr std::string_view kAbsence = "?\nabsence, format 1: ";
 
 roster::Extent ExtentOf(const State& state) { return {state.current_term, state.log.last_index()}; }
@@ -49,12 +46,6 @@ void RollbackDetector::Greet(NodeId dest, bool asks) {
   }
   host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
                        (asks ? kRosterRequest : kRosterReport) + roster::Encode(told));
-  if (asks) SendPosition(dest, kPositionRequestToEarlierRelease);
-}
-
-void RollbackDetector::SendPosition(NodeId dest, std::string_view prefix) {
-  host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
-                       std::string(prefix) + ToText(AcknowledgedPositions{{dest, roster_.Find(dest).heard}}));
 }
 
 void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
@@ -65,7 +56,7 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
     SayRefused(source);
     return Refuse(verdict);
   }
-  if (bytes.empty() || refused_ || is_inheriting_ || bytes.starts_with(kPositionRequestToEarlierRelease)) return;
+  if (bytes.empty() || refused_ || is_inheriting_ || bytes.starts_with(kIgnoredPrefix)) return;
   if (bytes == kSuperseded && callbacks_.superseded != nullptr) return callbacks_.superseded(source);
   if (bytes[0] == kRefused) {
     return callbacks_.news(absl::DataLossError(absl::StrCat(
@@ -85,7 +76,6 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
   if (roster::IsFormerMember(host_.state().id, roster_, *theirs)) {
     return host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, source, kSuperseded);
   }
-  if (bytes.starts_with(kPositionRequest)) return SendPosition(source, kPositionResponse);
   const bool is_admitted_now = !was_admitted && contacts_[source].is_admitted;
   if (bytes[0] == kRosterRequest || is_admitted_now) Greet(source, /*asks=*/false);
 }

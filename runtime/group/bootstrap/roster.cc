@@ -159,11 +159,10 @@ absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now,
   const bool are_strangers = !AreSame(expected, shown) && !AreSame(known.identity, own);
   const bool is_recovered = !mine.ancestry.empty() || !theirs.ancestry.empty();
   if (is_other_group && (are_strangers || (is_recovered && !mine.replaces))) return OtherGroupError(source);
-  // The handshake of release 0.2.0 names no identity, so its sender may be a former member.
-  if (mine.ancestry != theirs.ancestry || (mine.is_survivor && shown.value == 0)) {
+  if (mine.ancestry != theirs.ancestry) {
     return absl::UnavailableError(
         absl::StrCat("the group has been recovered, and this node or node ", ToString(source),
-                     " has not recorded that. A new member needs an empty directory, and a release after 0.3.0"));
+                     " has not recorded that. A new member needs an empty directory, and release 0.4.0 or later"));
   }
   if (is_other_disk) return absl::OkStatus();
   absl::Status status = ExamineExtent(before.term, before.last_index, source, known.seen);

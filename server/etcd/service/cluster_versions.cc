@@ -21,6 +21,8 @@ using kvsm::Error;
 // cluster version polls at the same rate.
 constexpr int64_t kVersionPolls = 20;
 
+constexpr uint32_t kDowngradeVersionMin = 5;
+
 RpcStatus VersionTooLow(uint32_t needed, uint32_t current) {
   return {RpcCode::kFailedPrecondition,
           absl::StrCat("lockstep: this request needs cluster version ", needed, ", but the cluster is at version ",
@@ -54,8 +56,8 @@ uint32_t WantedVersion(const ServiceOptions& options) {
                   options.learners_max > 1 ? kvsm::kClusterVersionLearners : kvsm::kClusterVersionDefault);
 }
 
-// Reports the downgrade to `version` once a snapshot includes the log up to `index`. Until then, an older release would
-// replay the entry that raised the version, and stop at it.
+// Reports the downgrade to `version` once a snapshot includes the log up to `index`. Until then, a program that
+// supports only that version would replay the entry that raised the version, and stop at it.
 void ReportDowngradeAfterSnapshot(ServiceContext& context, Timer& timer, uint32_t version, Index index) {
   if (context.consensus->state().snapshot.last_included.index >= index) {
     return context.observer.OnClusterVersion(version, /*is_downgraded=*/true);
@@ -69,8 +71,8 @@ void ReportDowngradeAfterSnapshot(ServiceContext& context, Timer& timer, uint32_
 
 ClusterVersions::ClusterVersions(ServiceContext& context)
     : context_(context), announce_(context.scheduler), raise_(context.scheduler) {
-  // The leader rejects a forwarded command that requires a higher cluster version than the current one, because
-  // followers on an older release do not check this before forwarding.
+  // The leader rejects a forwarded command that requires a higher cluster version than the current one, because the
+  // follower's view of the version may be out of date.
   context_.submitter.SetForwardedCheck([this](kvsm::CommandKind kind) {
     const uint32_t needed = kvsm::RequiredVersion(kind);
     const uint32_t current = context_.keys().cluster_version();
@@ -108,19 +110,18 @@ void ClusterVersions::Attach() {
 void ClusterVersions::Update() {
   if (ShouldRaise() && !raise_.is_set()) raise_.Set(0, [this] { TryToRaise(); });
   // A member that is still replaying its log may reach a cluster version that a later entry lowers again. It must not
-  // yet refuse peers on older releases, because it may have to receive that entry from one of them.
+  // yet refuse peers below that version, because it may have to receive that entry from one of them.
   if (!context_.reads.caught_up()) return;
   const std::pair<uint32_t, bool> current(context_.keys().cluster_version(), context_.keys().is_downgraded());
   if (std::exchange(announced_, current) == current) return;
   announce_.Set(0, [this] {
     required_ = announced_.first;
     context_.channel->RequireVersion(required_);
-    // The releases before znodes skip the entries that set the version.
-    if (announced_.second && announced_.first >= kvsm::kClusterVersionZnodes) {
+    if (announced_.second) {
       return ReportDowngradeAfterSnapshot(context_, announce_, announced_.first,
                                           context_.consensus->state().apply_index);
     }
-    context_.observer.OnClusterVersion(announced_.first, announced_.second);
+    context_.observer.OnClusterVersion(announced_.first, /*is_downgraded=*/false);
   });
 }
 
@@ -218,25 +219,24 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
                               keys.cluster_version(), ", so it cannot be downgraded")},
                 "");
   } else {
-    const uint32_t lowest = keys.auth().was_used() ? kvsm::kClusterVersionAuth : kvsm::kClusterVersionFirst;
-    if (!absl::SimpleAtoi(request.version(), &target)) {
+    if (!absl::SimpleAtoi(request.version(), &target) || target < kDowngradeVersionMin) {
       return done(Explained(Error::kInvalidDowngradeTargetVersion,
                             absl::StrCat("lockstep takes its own cluster versions, not etcd's: give a whole number of "
                                          "at least ",
-                                         lowest, " that is below the current ", keys.cluster_version())),
+                                         kDowngradeVersionMin, " that is below the current ", keys.cluster_version(),
+                                         ". A rollback to release 0.4.0 needs no downgrade")),
                   "");
     }
-    if (target < lowest || target >= keys.cluster_version()) {
+    if (target >= keys.cluster_version()) {
       return refuse(keys.is_downgraded() ? Error::kDowngradeInProcess : Error::kInvalidDowngradeTargetVersion);
     }
   }
   // A downgrade requires all members to be connected. A member that was offline during the downgrade would keep
   // refusing connections from its downgraded peers, and so could never learn of the downgrade.
-  if (const std::optional<NodeId> member = FindMemberBelow(std::max(target, kvsm::kClusterVersionChecks));
-      member.has_value()) {
+  if (const std::optional<NodeId> member = FindMemberBelow(target); member.has_value()) {
     return done({RpcCode::kFailedPrecondition,
-                 absl::StrCat("lockstep: member ", HexId(*member),
-                              " is not connected or runs an older release: start it with this release, or remove it")},
+                 absl::StrCat("lockstep: member ", HexId(*member), " is not connected or lacks cluster version ",
+                              target, ": start it with this release, or remove it")},
                 "");
   }
   etcdserverpb::DowngradeResponse response;

@@ -106,28 +106,26 @@ TEST_F(DivergenceTest, NewCommandsWaitUntilEveryMemberSupportsThem) {
 }
 
 TEST_F(DivergenceTest, ADowngradeHoldsUntilItIsCancelled) {
+  cluster_.options.learners_max = 2;
   StartAll();
   EXPECT_EQ(Downgrade(DowngradeRequest::CANCEL), "etcdserver: no inflight downgrade job");
-  EXPECT_EQ(AddRole(1), "");
-  for (const char* const version : {"3.6", ""}) {
-    EXPECT_THAT(Downgrade(DowngradeRequest::VALIDATE, version), HasSubstr("at least 2 that is below the current 5"));
+  for (const char* const version : {"3.6", "", "1", "4"}) {
+    EXPECT_THAT(Downgrade(DowngradeRequest::ENABLE, version), HasSubstr("at least 5 that is below the current 6"));
   }
-  for (const char* const version : {"1", "5"}) {
-    EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, version), "etcdserver: invalid downgrade target version") << version;
-  }
-  EXPECT_EQ(Downgrade(DowngradeRequest::VALIDATE, "2"), "");
-  EXPECT_EQ(VersionAt(2), kvsm::kClusterVersionDefault);
-  EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, "2"), "");
-  EXPECT_EQ(VersionAt(2), 2u);
+  EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, "6"), "etcdserver: invalid downgrade target version");
+  EXPECT_EQ(Downgrade(DowngradeRequest::VALIDATE, "5"), "");
+  EXPECT_EQ(VersionAt(2), 6u);
+  EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, "5"), "");
+  EXPECT_EQ(VersionAt(2), 5u);
 
   cluster_.Stop(3);
   cluster_.clock().Advance(10 * kSecond);
   EXPECT_THAT(Downgrade(DowngradeRequest::CANCEL), HasSubstr("member 3 is not connected"));
   Start(3);
   cluster_.clock().Advance(10 * kSecond);
-  EXPECT_EQ(VersionAt(3), 2u);
+  EXPECT_EQ(VersionAt(3), 5u);
   EXPECT_EQ(Downgrade(DowngradeRequest::CANCEL), "");
-  EXPECT_EQ(VersionAt(3), kvsm::kClusterVersionDefault);
+  EXPECT_EQ(VersionAt(3), 6u);
 }
 
 TEST(UnknownCommandTest, TheMachineStopsBeforeIt) {

@@ -172,17 +172,23 @@ TEST_F(OperatorsTest, StatusOfANewMemberHasEveryField) {
 
 TEST_F(OperatorsTest, StatusShowsADowngradeUntilItIsCancelled) {
   using etcdserverpb::DowngradeRequest;
-  cluster.clock().Advance(1'000'000);
+  // Several learners raise the cluster version to 6.
+  cluster.options.learners_max = 2;
+  for (uint32_t number = 1; number <= 3; ++number) cluster.Stop(number);
+  for (uint32_t number = 1; number <= 3; ++number) cluster.Start(number);
+  leader = cluster.cluster().AwaitLeader();
+  ASSERT_NE(leader, 0u);
+  cluster.clock().Advance(5'000'000);
   for (const bool is_enabled : {true, false}) {
     DowngradeRequest request;
     request.set_action(is_enabled ? DowngradeRequest::ENABLE : DowngradeRequest::CANCEL);
-    request.set_version("4");
+    request.set_version("5");
     etcdserverpb::DowngradeResponse response;
     ASSERT_EQ(Ask(leader, "Maintenance/Downgrade", request, &response), RpcStatus());
     etcdserverpb::StatusResponse status;
     ASSERT_TRUE(Ask(leader, "Maintenance/Status", etcdserverpb::StatusRequest(), &status).ok());
     EXPECT_EQ(status.downgradeinfo().enabled(), is_enabled);
-    EXPECT_EQ(status.downgradeinfo().targetversion(), is_enabled ? "4" : "");
+    EXPECT_EQ(status.downgradeinfo().targetversion(), is_enabled ? "5" : "");
   }
 }
 

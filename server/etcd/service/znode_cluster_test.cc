@@ -44,7 +44,7 @@ class ZnodeClusterTest : public testing::Test, public ServiceObserver {
   std::string Downgrade(DowngradeRequest::DowngradeAction action) {
     DowngradeRequest request;
     request.set_action(action);
-    request.set_version("3");
+    request.set_version("5");
     etcdserverpb::DowngradeResponse response;
     std::string error = cluster_.Call(follower_, "/etcdserverpb.Maintenance/Downgrade", request, &response).text;
     cluster_.clock().Advance(2 * kSecondMicros);
@@ -137,25 +137,24 @@ TEST_F(ZnodeClusterTest, SeveralLearnersWaitForTheOldestMember) {
   EXPECT_EQ(add("c"), "etcdserver: too many learner members in cluster");
 }
 
-TEST_F(ZnodeClusterTest, ZnodesAndADowngradeExcludeEachOther) {
+TEST_F(ZnodeClusterTest, ZnodesRuleOutADowngrade) {
+  cluster_.options.learners_max = 2;
   Start();
   EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE), "");
-  const std::string batch = writer_.Batch();
-  EXPECT_FALSE(Submit(batch));
 
   // A downgrade cannot be cancelled while a member runs a release that does not support the newest cluster version.
   const uint32_t third = 6 - leader_ - follower_;
   cluster_.Stop(third);
-  cluster_.options.cluster_version_max = kvsm::kClusterVersionChecks;
+  cluster_.options.cluster_version_max = kvsm::kClusterVersionSasl;
   cluster_.Start(third);
   cluster_.clock().Advance(2 * kSecondMicros);
-  EXPECT_THAT(Downgrade(DowngradeRequest::CANCEL), HasSubstr("older release"));
+  EXPECT_THAT(Downgrade(DowngradeRequest::CANCEL), HasSubstr("lacks cluster version 6"));
   cluster_.Stop(third);
   cluster_.options.cluster_version_max = kvsm::kClusterVersionMax;
   Start();
   EXPECT_EQ(Downgrade(DowngradeRequest::CANCEL), "");
 
-  EXPECT_TRUE(Submit(batch));
+  EXPECT_TRUE(Submit(writer_.Batch()));
   EXPECT_THAT(Downgrade(DowngradeRequest::VALIDATE), HasSubstr("holds ZooKeeper data"));
   EXPECT_THAT(Downgrade(DowngradeRequest::ENABLE), HasSubstr("holds ZooKeeper data"));
 }

@@ -59,7 +59,7 @@ void ServiceMonitor::OnHasUsers() {
 void ServiceMonitor::OnHasZnodes() {
   book_.KeepHasZnodes([&log = log_](const absl::Status& status) {
     if (status.ok()) return;
-    log.Warn("cannot record that the cluster has znodes; never start an older release on this data directory",
+    log.Warn("cannot record that the cluster has znodes; never start release 0.1.0 on this data directory",
              {{"why", std::string(status.message())}});
   });
 }

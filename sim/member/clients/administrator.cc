@@ -102,7 +102,7 @@ void Administrator::Maintain(const Host& host) {
     default: {
       pb::DowngradeRequest request;
       request.set_action(static_cast<pb::DowngradeRequest::DowngradeAction>(choices.Below(3)));
-      request.set_version("2");
+      request.set_version("5");
       return Send<pb::DowngradeResponse>(host, kDowngrade, request);
     }
   }

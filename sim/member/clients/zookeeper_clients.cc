@@ -12,14 +12,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
-#include "kvsm/api/maintenance.pb.h"
 #include "kvsm/command.h"
 #include "kvsm/znodes/recovered_sessions.h"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "server/member/zookeeper_port.h"
 #include "sim/member/checks/late_sessions.h"
-#include "sim/member/clients/administrator.h"
 #include "sim/member/process.h"
 #include "sim/process/client_computer.h"
 #include "sim/process/step_queue.h"
@@ -364,17 +362,9 @@ void ZooKeeperClients::Parts::Stop() {
 void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
   for (const Host* host : fleet_.Members()) {
     if ((context_.tuning.zookeeper_servers & Only(host->number())) == 0) continue;
-    recovery.Retry(absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
-                   [this, host, &recovery](Procedure::Done done) {
-                     if (host->is_listening() && host->store()->is_downgraded()) {
-                       // A delayed request has downgraded the cluster, which closes the port.
-                       etcdserverpb::DowngradeRequest cancel;
-                       cancel.set_action(etcdserverpb::DowngradeRequest::CANCEL);
-                       return recovery.Call<etcdserverpb::DowngradeResponse>(
-                           *host, kDowngrade, cancel, kvsm::Error::kNone, [done](bool) { done(false); });
-                     }
-                     visitors_.Probe(TargetOf(*host), /*is_calm=*/false, std::move(done));
-                   });
+    recovery.Retry(
+        absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
+        [this, host](Procedure::Done done) { visitors_.Probe(TargetOf(*host), /*is_calm=*/false, std::move(done)); });
   }
   const zk::Ledger& ledger = LedgerOf(context_.clusters.back());
   const auto open_sessions = [&ledger] {
