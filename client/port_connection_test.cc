@@ -85,7 +85,7 @@ TEST_F(SilentPeerTest, CallsBehindAnUnansweredPingDoNotExtendTheWait) {
 }
 
 TEST_F(SilentPeerTest, AMemberWaitsNoLongerForAPingBehindData) {
-  Greet({runtime::EncodeHelloReply({.version = runtime::kProtocolVersionPings})});
+  Greet({runtime::EncodeHelloReply({.version = runtime::kProtocolVersion})});
   runtime::Outgoing outgoing(clock_, entropy_, *this, "member:1",
                              {.unsent_bytes_max = 1,
                               .reconnect_min_micros = 10,

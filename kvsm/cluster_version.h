@@ -33,7 +33,7 @@ inline constexpr uint32_t kClusterVersionDroppedRows = 5;
 inline constexpr uint32_t kClusterVersionDisownedSessions = 5;
 // Version 6 allows several learners.
 inline constexpr uint32_t kClusterVersionLearners = 6;
-// A cluster goes beyond this version only if its flags need that, so that it can still return to the previous release.
+// A cluster goes beyond this version only if its flags need that.
 inline constexpr uint32_t kClusterVersionDefault = 5;
 // This program supports all cluster versions up to and including this one.
 inline constexpr uint32_t kClusterVersionMax = kClusterVersionLearners;

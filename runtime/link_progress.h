@@ -71,11 +71,6 @@ class LinkProgress {
   uint64_t sent_bytes_ = 0;
   uint64_t pinged_bytes_ = 0;     // This was `sent_bytes_` at the last ping.
   uint64_t confirmed_bytes_ = 0;  // This was `sent_bytes_` at the last ping that has been answered.
-  // An earlier release reports no progress, so a ping behind data may take this many times `silence_micros`. The factor
-  // doubles whenever that is not enough. It is 1 again if the other side is then unreachable, which shows that the link
-  // was cut, or once the link has had no backlog for the longest such wait.
-  int64_t patience_ = 1;
-  int64_t calm_ticks_ = 0;
 };
 
 }  // namespace lockstep::runtime

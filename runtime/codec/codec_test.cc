@@ -277,7 +277,26 @@ TEST(HelloTest, TheAnswerSaysWhatIsWrong) {
   EXPECT_NE(reason(hello).find("versions 9..9"), std::string::npos);
   hello = SomeHello();
   hello.version_max = 9;
-  EXPECT_EQ(AnswerHello(hello, 42, {2, 3}).version, kProtocolVersionMax);
+  EXPECT_EQ(AnswerHello(hello, 42, {2, 3}).version, kProtocolVersion);
+}
+
+TEST(HelloTest, AReleaseBefore040IsRefusedWithAdvice) {
+  const HelloReply refusal{0, DescribeUnsupportedRelease("node 1"), {2, 3}};
+  EXPECT_NE(refusal.reason.find("upgrade through 0.4.0, or stop all members first"), std::string::npos);
+  // Release 0.4.0 offers the versions 1 and 2.
+  Hello hello = SomeHello();
+  hello.version_min = 1;
+  EXPECT_EQ(AnswerHello(hello, 42, {2, 3}).version, 2U);
+  // Release 0.2.0 and the second 0.1.0 ask for no progress reports, and the first 0.1.0 also lacks version 2.
+  hello.progress_millis = 0;
+  for (const uint32_t version : {2, 1}) {
+    hello.version_max = version;
+    EXPECT_EQ(AnswerHello(hello, 42, {2, 3}), refusal);
+  }
+  hello.version_min = hello.version_max = kMultiGroupProtocolVersion;
+  EXPECT_EQ(AnswerMultiGroupHello(hello, 42, {2, 3}), refusal);
+  hello.progress_millis = 375;
+  EXPECT_EQ(AnswerMultiGroupHello(hello, 42, {2, 3}).version, kMultiGroupProtocolVersion);
 }
 
 // What the first release has written, in logs and snapshots, is read as it was; and what names no address is written

@@ -25,7 +25,7 @@ enum class FrameKind : uint8_t {
   kHelloReply = 2,
   kMessage = 3,
   kNote = 4,
-  kPing = 5,    // Empty; whoever was called sends it back. From version 2 on.
+  kPing = 5,    // Empty; whoever was called sends it back.
   kClient = 6,  // What clients and members say to each other (clients/client_protocol.h).
   kProgress =
       7,  // The receiver of a connection reports that bytes keep arriving (Hello::progress_millis). It is empty.

@@ -1,6 +1,6 @@
 #include "runtime/codec/hello.h"
 
-#include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -34,7 +34,7 @@ HelloReply Refuse(NodeId self, std::string reason) { return {0, std::move(reason
 SharedBytes EncodeHello(const Hello& hello) {
   proto::Hello out;
   out.set_magic(kMagic);
-  out.set_version_min(std::max(hello.version_min, kProtocolVersionPings));
+  out.set_version_min(hello.version_min);
   out.set_version_max(hello.version_max);
   out.set_cluster(hello.cluster);
   Put(hello.source, *out.mutable_source());
@@ -87,6 +87,12 @@ absl::StatusOr<HelloReply> DecodeHelloReply(const Frame& frame) {
                     in->instance()};
 }
 
+std::string DescribeUnsupportedRelease(std::string_view who) {
+  return std::string(who) +
+         " runs a release before 0.4.0, which cannot run beside 0.5.0 or later: upgrade through 0.4.0, or stop all "
+         "members first";
+}
+
 HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self) {
   if (hello.cluster != cluster) {
     return Refuse(self, absl::StrFormat("this node belongs to cluster %016x, not to %016x: one of the two has the "
@@ -110,13 +116,14 @@ HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self) {
   if (hello.source.number == 0 || hello.source == self) {
     return Refuse(self, absl::StrCat("the caller says it is node ", ToString(hello.source)));
   }
-  const uint32_t version = std::min(hello.version_max, kProtocolVersionMax);
-  if (version < std::max(hello.version_min, kProtocolVersionMin)) {
-    return Refuse(self,
-                  absl::StrCat("versions ", hello.version_min, "..", hello.version_max, " are spoken there, here ",
-                               kProtocolVersionMin, "..", kProtocolVersionMax, ": upgrade the older one"));
+  if (hello.version_max < kProtocolVersion || hello.progress_millis == 0) {
+    return Refuse(self, DescribeUnsupportedRelease("node " + ToString(hello.source)));
   }
-  return {version, "", self};
+  if (hello.version_min > kProtocolVersion) {
+    return Refuse(self, absl::StrCat("versions ", hello.version_min, "..", hello.version_max,
+                                     " are spoken there, here ", kProtocolVersion, ": upgrade this node"));
+  }
+  return {kProtocolVersion, "", self};
 }
 
 HelloReply AnswerMultiGroupHello(const Hello& hello, ClusterId cluster, NodeId self) {
@@ -128,7 +135,9 @@ HelloReply AnswerMultiGroupHello(const Hello& hello, ClusterId cluster, NodeId s
                                      kMultiGroupProtocolVersion, ": upgrade this process"));
   }
   // The other checks are those of a single-group node.
-  HelloReply reply = AnswerHello({.cluster = hello.cluster, .source = hello.source, .dest = hello.dest}, cluster, self);
+  Hello single = hello;
+  single.version_min = single.version_max = kProtocolVersion;
+  HelloReply reply = AnswerHello(single, cluster, self);
   if (reply.version != 0) reply.version = kMultiGroupProtocolVersion;
   return reply;
 }

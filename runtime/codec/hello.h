@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "core/types.h"
@@ -17,10 +18,7 @@ namespace lockstep::runtime {
 
 using ClusterId = uint64_t;
 
-inline constexpr uint32_t kProtocolVersionMin = 1;
-inline constexpr uint32_t kProtocolVersionMax = 2;
-// From this one on whoever was called answers pings.
-inline constexpr uint32_t kProtocolVersionPings = 2;
+inline constexpr uint32_t kProtocolVersion = 2;
 // Processes that host many groups speak only this version, so they and single-group nodes refuse each other. Their
 // frames are described in runtime/multi/transport/records.h.
 inline constexpr uint32_t kMultiGroupProtocolVersion = 1001;
@@ -29,8 +27,8 @@ inline constexpr uint32_t kMultiGroupProtocolVersion = 1001;
 enum class Channel : uint8_t { kMessages = 0, kSnapshots = 1 };
 
 struct Hello {
-  uint32_t version_min = kProtocolVersionMin;
-  uint32_t version_max = kProtocolVersionMax;
+  uint32_t version_min = kProtocolVersion;
+  uint32_t version_max = kProtocolVersion;
   ClusterId cluster = 0;
   NodeId source;
   NodeId dest;
@@ -39,9 +37,9 @@ struct Hello {
   // The newest version of the replicated application that the sender supports, or 0 if it does not state one.
   uint32_t application_version = 0;
   // If bytes have arrived for this long and no ping among them, the receiver sends a progress report (kProgress).
-  // Earlier releases neither send nor accept reports, and leave this field at 0.
+  // A hello that leaves this field at 0 is refused, because it comes from a release before 0.3.0.
   uint32_t progress_millis = 0;
-  // The sender draws this number at each start, which tells it apart from a copy. Releases before 0.5.0 leave it at 0.
+  // The sender draws this number at each start, which tells it apart from a copy. Release 0.4.0 leaves it at 0.
   uint64_t instance = 0;
 
   friend bool operator==(const Hello&, const Hello&) = default;
@@ -58,8 +56,8 @@ struct HelloReply {
   friend bool operator==(const HelloReply&, const HelloReply&) = default;
 };
 
-// Returns the application version of the sender. The two releases that precede the field count as versions 1 and 2,
-// which are also their protocol versions.
+// Returns the application version of the sender. If it states none, its protocol version counts, as it does in
+// release 0.4.0.
 inline uint32_t ApplicationVersion(const Hello& hello) {
   return hello.application_version != 0 ? hello.application_version : hello.version_max;
 }
@@ -72,6 +70,9 @@ SharedBytes EncodeHelloReply(const HelloReply& reply);
 // Errors: InvalidArgument for a frame of another kind, or bytes that say something else.
 absl::StatusOr<Hello> DecodeHello(const Frame& frame);
 absl::StatusOr<HelloReply> DecodeHelloReply(const Frame& frame);
+
+// Returns the reason for refusing `who`, which runs a release before 0.4.0, and the advice for the operator.
+std::string DescribeUnsupportedRelease(std::string_view who);
 
 // What `self` of `cluster` answers to `hello`.
 HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self);

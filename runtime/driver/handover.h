@@ -3,7 +3,7 @@
 //   a caller asks for a transfer    it is held until the target responds, has the log, and can serve as soon as this
 //                                   leader, because the core pauses writes meanwhile; it fails if that takes too long
 //   the leader cannot serve         it transfers to the fittest responsive voter, at most once in 10 timeouts
-//   no quorum promises it a lease   it transfers to a voter that promises none, as one of an earlier release does
+//   no quorum promises it a lease   it transfers to a voter that promises none
 //   the target is told to campaign  it gets twice the time that it took to store an entry, unless it goes on following
 //   the leader is elected again     it leaves the next election to the others for twice as long, up to 64 timeouts
 #ifndef LOCKSTEP_RUNTIME_DRIVER_HANDOVER_H_

@@ -62,9 +62,8 @@ struct GroupOptions {
   // this takeover is done.
   std::optional<FormerCluster> former;
   // Set this to the newest version of the replicated application that the program supports. Peers learn it when
-  // they connect (ApplicationVersionOf). Start numbering at 3: a peer that announces no application version is
-  // treated as having its wire protocol version, which is 1 or 2 depending on its release. With a SessionMachine,
-  // that state machine's supported version is used instead of this option.
+  // they connect (ApplicationVersionOf). Start numbering at 3: a peer that announces no application version
+  // counts as version 2. With a SessionMachine, that state machine's supported version is used instead of this option.
   uint32_t application_version = 0;
 
   // ---- The state machine.

@@ -1,8 +1,7 @@
 // KindExchange stops a follower if it has a SessionMachine and its leader has none, or vice versa (machine_kind.h).
 //
 // This happens when an operator adds a SessionMachine to one member and gives it an empty directory. Nodes tell each
-// other whether they have a SessionMachine, but only those that have one start the exchange. A node of an earlier
-// release ignores the messages.
+// other whether they have a SessionMachine, but only those that have one start the exchange.
 #ifndef LOCKSTEP_RUNTIME_GROUP_KIND_EXCHANGE_H_
 #define LOCKSTEP_RUNTIME_GROUP_KIND_EXCHANGE_H_
 

@@ -3,7 +3,7 @@
 //
 // Both the bootstrap and AddMember begin with a request and its response. This transport sends the replica's kind ahead
 // of each of those, and drops them if they come from a replica of another kind. The caller then reports the reason,
-// which it gets from trouble(). Earlier releases ignore the kind and send none, so they are not checked.
+// which it gets from trouble().
 #ifndef LOCKSTEP_RUNTIME_MULTI_KIND_GUARD_H_
 #define LOCKSTEP_RUNTIME_MULTI_KIND_GUARD_H_
 

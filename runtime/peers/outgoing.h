@@ -73,8 +73,6 @@ class Outgoing final : private ConnectionHandler {
   // Closes an established connection if `check_version` now refuses the peer.
   void CheckVersion();
   const std::string& address() const { return address_; }
-  // Returns true if the connection is up, and its other end is a node of the first release.
-  bool reaches_first_release() const { return stage_ == Stage::kUp && peer_version_ == kProtocolVersionMin; }
   // Returns the process that has last accepted a hello (Hello::instance).
   uint64_t peer_instance() const { return peer_instance_; }
   // Frames; hellos and pings are not counted.

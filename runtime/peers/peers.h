@@ -71,8 +71,8 @@ struct PeersOptions {
   void FitToElectionTimeout(int64_t micros);
 };
 
-// A program's own state machine states version N as this number plus N, so that it can count from 1 although released
-// peers count as application versions 1 and 2.
+// A program's own state machine states version N as this number plus N, so that it can count from 1 although a peer
+// that states no version counts as version 2.
 inline constexpr uint32_t kMachineVersionBase = 1 << 16;
 
 // The name that a node's certificate must have, where connections are authenticated: "lockstep-node-3".
@@ -183,7 +183,6 @@ class Peers final : public GroupTransport {
   enum class NoteMode : uint8_t { kPlain, kInOrder, kRepeatable };
   void QueueNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes, NoteMode mode);
   void DeliverNote(NodeId source, const Frame& frame);
-  const ReceiveNote* FindUnlabelledReceiver(uint64_t key) const;
   Outgoing& ChannelTo(NodeId dest, Peer& peer, Channel channel);
   NoticeBuffer& NoticesTo(NodeId dest, Peer& peer);
   void Accept(std::unique_ptr<Connection> connection);

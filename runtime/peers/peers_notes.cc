@@ -97,7 +97,9 @@ void Peers::DeliverNote(NodeId source, const Frame& frame) {
   const auto key = LoadLittle<uint64_t>(header.data());
   const std::string_view note = header.substr(sizeof key);
   if (label.empty()) {
-    if (const ReceiveNote* const receive = FindUnlabelledReceiver(key)) (*receive)(source, note);
+    const auto topic = std::ranges::find(kTopics, key, [](Topic each) { return NoteKey(0, each); });
+    const auto at = topic == kTopics.end() ? note_receivers_.end() : note_receivers_.find({0, *topic});
+    if (at != note_receivers_.end()) at->second(source, note);
     return;
   }
   const auto group = LoadLittle<uint64_t>(label.data());
@@ -109,19 +111,6 @@ void Peers::DeliverNote(NodeId source, const Frame& frame) {
     return Trouble("node " + ToString(source), absl::InvalidArgumentError("a note with a damaged label is dropped"));
   }
   at->second(source, note);
-}
-
-// A note without a label is of group 0, or comes from a released node of any group. If this process has group 0, a key
-// of that group never reaches another one.
-const Peers::ReceiveNote* Peers::FindUnlabelledReceiver(uint64_t key) const {
-  const bool has_group_zero = !note_receivers_.empty() && note_receivers_.begin()->first.first == 0;
-  const bool is_of_group_zero =
-      has_group_zero && std::ranges::any_of(kTopics, [key](Topic topic) { return NoteKey(0, topic) == key; });
-  for (const auto& [label, receive] : note_receivers_) {
-    const auto& [group, topic] = label;
-    if (NoteKey(group, topic) == key && (group == 0 || !is_of_group_zero)) return &receive;
-  }
-  return nullptr;
 }
 
 }  // namespace lockstep::runtime

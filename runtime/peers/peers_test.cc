@@ -726,7 +726,7 @@ TEST_F(PeersTest, AnAbandonedConnectionDoesNotReplaceALaterOne) {
   const auto current = host.Connect("node:2", second);
   clock.Advance(1000);
   for (Connection* const connection : {current.get(), abandoned.get()}) {
-    connection->Write({EncodeHello({.cluster = 42, .source = {1, 0}, .dest = {2, 0}})});
+    connection->Write({EncodeHello({.cluster = 42, .source = {1, 0}, .dest = {2, 0}, .progress_millis = 375})});
     clock.Advance(1000);
   }
   current->Write(EncodeMessage(Beat(1)));
@@ -734,6 +734,19 @@ TEST_F(PeersTest, AnAbandonedConnectionDoesNotReplaceALaterOne) {
   EXPECT_EQ(two->received.size(), 1U);
   EXPECT_TRUE(first.closed);
   EXPECT_FALSE(second.closed);
+}
+
+TEST_F(PeersTest, AReleaseBefore040IsNotHeardAndTheOperatorIsTold) {
+  MemoryHost host(network, clock, "x");
+  Babbler old;
+  const auto connection = host.Connect("node:2", old);
+  clock.Advance(1000);
+  connection->Write({EncodeHello({.version_min = 1, .cluster = 42, .source = {1, 0}, .dest = {2, 0}})});
+  connection->Write(EncodeMessage(Beat(1)));
+  clock.Advance(500'000);
+  EXPECT_TRUE(old.closed);
+  EXPECT_TRUE(two->received.empty());
+  EXPECT_EQ(two->trouble, "node 1: " + DescribeUnsupportedRelease("node 1"));
 }
 
 TEST_F(PeersTest, NonsenseAndSilenceAreCutOff) {
@@ -753,7 +766,7 @@ TEST_F(PeersTest, NonsenseAndSilenceAreCutOff) {
   Babbler liar;
   auto lies = host.Connect("node:2", liar);
   clock.Advance(1000);
-  lies->Write({EncodeHello({.cluster = 42, .source = {3, 0}, .dest = {2, 0}})});
+  lies->Write({EncodeHello({.cluster = 42, .source = {3, 0}, .dest = {2, 0}, .progress_millis = 375})});
   lies->Write(EncodeMessage(Beat(1)));
   clock.Advance(500'000);
   EXPECT_TRUE(liar.closed);

@@ -5,7 +5,7 @@
 //
 // The key is the group id XORed with a mask that depends on the topic. It is ambiguous, because two different pairs
 // of group and topic can have the same key. A receiver therefore takes the group and topic from the payload if there
-// is one. Earlier releases read only the key and ignore the payload.
+// is one.
 #ifndef LOCKSTEP_RUNTIME_PEERS_TOPIC_H_
 #define LOCKSTEP_RUNTIME_PEERS_TOPIC_H_
 
@@ -32,7 +32,7 @@ inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstra
                                        Topic::kClientAddresses, Topic::kMembers,   Topic::kStateComparison,
                                        Topic::kMachineKind};
 
-// Returns the key that identifies `group` and `topic` in a frame header. Earlier releases use the same keys, so they
+// Returns the key that identifies `group` and `topic` in a frame header. Release 0.4.0 uses the same keys, so they
 // must not change.
 constexpr uint64_t NoteKey(uint64_t group, Topic topic) {
   switch (topic) {

@@ -1,10 +1,9 @@
 // Tests that the topics of different groups do not collide, and that non-Raft peer messages (notes) remain compatible
-// with earlier releases.
+// with release 0.4.0.
 #include "runtime/peers/topic.h"
 
 #include <gtest/gtest.h>
 
-#include <array>
 #include <memory>
 #include <string>
 #include <utility>
@@ -29,10 +28,16 @@ std::string Name(uint64_t group, Topic topic) {
   return std::to_string(group) + "/" + std::to_string(static_cast<int>(topic));
 }
 
-// Returns the eight bytes that identify `group` and `topic` at the start of a message's header, as the release at
-// commit 3eb15a3 writes them.
+// Returns the eight bytes that identify `group` and `topic` at the start of a message's header, as release 0.4.0
+// writes them.
 std::string ReleasedKey(uint64_t group, Topic topic) {
-  constexpr uint64_t kMasks[] = {0, 0xffffffffffffffff, 0xbfffffffffffffff, 0xdfffffffffffffff, 0xefffffffffffffff};
+  constexpr uint64_t kMasks[] = {0,
+                                 0xffffffffffffffff,
+                                 0xbfffffffffffffff,
+                                 0xdfffffffffffffff,
+                                 0xefffffffffffffff,
+                                 0xf7ffffffffffffff,
+                                 0xfbffffffffffffff};
   const uint64_t key = group ^ kMasks[static_cast<size_t>(topic)];
   std::string bytes;
   for (int shift = 0; shift < 64; shift += 8) bytes.push_back(static_cast<char>(key >> shift));
@@ -46,7 +51,7 @@ struct RawPeer final : ConnectionHandler {
   void OnBytes(size_t count) override {
     reader.Filled(count);
     while (const auto frame = *reader.Next()) {
-      if (frame->kind == FrameKind::kHello) connection->Write({EncodeHelloReply({1, "", kReleased})});
+      if (frame->kind == FrameKind::kHello) connection->Write({EncodeHelloReply({2, "", kReleased})});
       if (frame->kind == FrameKind::kNote) notes.emplace_back(frame->header.view(), frame->payload.view());
     }
   }
@@ -81,7 +86,7 @@ class TopicTest : public testing::Test, public PeersObserver {
     if (raw_.connection == nullptr) {
       raw_.connection = host_.Connect("2:1", raw_);
       clock_.Advance(1000);
-      raw_.connection->Write({EncodeHello({.cluster = 42, .source = kReleased, .dest = kTwo})});
+      raw_.connection->Write({EncodeHello({.cluster = 42, .source = kReleased, .dest = kTwo, .progress_millis = 375})});
     }
     raw_.connection->Write({EncodeFrameHead(FrameKind::kNote, header, payload.size()), SharedBytes(payload)});
   }
@@ -119,10 +124,6 @@ TEST_F(TopicTest, ANoteWithoutAReceiverDoesNotReachAnotherGroupWithItsKey) {
   EXPECT_EQ(Received(), std::vector<std::string>{});
 }
 
-// Earlier releases support only these topics for non-Raft messages.
-constexpr std::array kReleasedTopics = {Topic::kApplication, Topic::kBootstrap, Topic::kAcknowledgedPositions,
-                                        Topic::kClientAddresses, Topic::kMembers};
-
 TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {
   const auto listener = host_.Listen("3:1", [this](std::unique_ptr<Connection> connection) {
     raw_.connection = std::move(connection);
@@ -130,7 +131,7 @@ TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {
   });
   one_.SetAddress(kReleased, "3:1");
   for (const uint64_t group : kGroups) {
-    for (const Topic topic : kReleasedTopics) {
+    for (const Topic topic : kTopics) {
       one_.SendNote(group, topic, kReleased, "x");
       clock_.Advance(1000);
       ASSERT_EQ(raw_.notes.size(), 1u);
@@ -141,16 +142,14 @@ TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {
   }
 }
 
-// A node of an earlier release hosts one group, and so does its upgraded peer during a rolling upgrade. The test
-// therefore subscribes to one group at a time.
-TEST_F(TopicTest, NotesOfReleasedNodesArrive) {
+TEST_F(TopicTest, ANoteWithoutALabelIsOfGroupZero) {
   for (const uint64_t group : kGroups) {
     for (const Topic topic : kTopics) Subscribe(group, topic);
-    for (const Topic topic : kReleasedTopics) {
-      SendRaw(ReleasedKey(group, topic) + "x");
-      EXPECT_EQ(Received(), std::vector<std::string>{Name(group, topic) + ":x"});
-    }
-    for (const Topic topic : kTopics) two_.SetNoteReceiver(group, topic, nullptr);
+  }
+  for (const Topic topic : kTopics) {
+    SendRaw(ReleasedKey(0, topic) + "x");
+    SendRaw(ReleasedKey(7, topic) + "x");
+    EXPECT_EQ(Received(), std::vector<std::string>{Name(0, topic) + ":x"});
   }
 }
 

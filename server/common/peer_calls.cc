@@ -14,7 +14,7 @@ constexpr uint64_t kWireTypeMask = 7, kWireTypeVarint = 0, kWireTypeBytes = 2;
 constexpr uint64_t kReplyTag = proto::PeerMessage::kReplyFieldNumber << 3 | kWireTypeBytes;
 constexpr uint64_t kBodyTag = proto::PeerReply::kBodyFieldNumber << 3 | kWireTypeBytes;
 
-// Earlier releases answer a call of this method with an error, and do nothing.
+// Release 0.3.0 ignores a request's term. It answers a call of this method with an error, and does nothing.
 constexpr char kBoundMethod[] = "/lockstep/Bound";
 
 // Returns the start of a serialized PeerMessage that carries `reply`: everything that precedes the reply's body.

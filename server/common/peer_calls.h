@@ -39,8 +39,7 @@ struct LeaderReply {
   bool not_leader = false;  // If true, the request had no effect and should be sent to the current leader.
   RpcStatus status;
   SharedBytes body;  // Holds the state machine's reply or the method's response.
-  // PeerCalls sets this on a received reply if its sender has honoured the request's term. Earlier releases refuse
-  // a request that has a term.
+  // PeerCalls sets this on a received reply if its sender has honoured the request's term.
   bool is_bound = false;
 };
 

@@ -187,7 +187,7 @@ void RequestRouter::OnTick() {
 void RequestRouter::Forward(uint64_t id, Open& open) {
   const State& state = consensus_->state();
   const LeaderRequest& request = open.request;
-  const bool is_bound = !request.keeps_order && state.current_term != unbound_term_;
+  const bool is_bound = !request.keeps_order;
   open.attempt = ++last_attempt_;
   attempts_.emplace_hint(
       attempts_.end(), open.attempt,
@@ -199,7 +199,7 @@ void RequestRouter::Forward(uint64_t id, Open& open) {
               .losses = channel_->CountLosses(state.leader),
               .withdrawal_micros = RunningMicros() + (tick_micros() << std::min(open.withdrawals, kDoublingsMax))});
   std::optional<CommandTag> tag;
-  if (!request.keeps_order) tag = CommandTag{origin_, open.attempt};
+  if (is_bound) tag = CommandTag{origin_, open.attempt};
   peers_.SendRequest(state.leader, open.attempt, request, is_bound ? state.current_term : 0, tag);
 }
 
@@ -208,9 +208,8 @@ void RequestRouter::OnPeerAnswered(NodeId source, uint64_t number, const LeaderR
   if (at == attempts_.end() || at->second.leader != source) return;
   const uint64_t id = at->second.request;
   Open& open = open_.at(id);
-  const bool is_earlier_release = at->second.is_bound && !reply.is_bound;
-  if (is_earlier_release) unbound_term_ = std::max(unbound_term_, at->second.term);
-  if (reply.not_leader || is_earlier_release) return Wait(id, open);
+  if (reply.not_leader) return Wait(id, open);
+  if (at->second.is_bound && !reply.is_bound) return End(id, RefusalOfRelease(source), {});
   const LeaderRequest& request = open.request;
   if (!reply.status.ok() || !request.method.empty()) return End(id, reply.status, reply.body);
   const LeaderReply admitted =

@@ -59,6 +59,8 @@ class RequestRouter {
     // Checks the reply to a command of `kind` against the memory limit for replies. Returns the reply if it fits,
     // and otherwise an error to send instead. `bytes_max` is the request's reply_bytes_max.
     virtual LeaderReply AdmitReply(uint32_t kind, SharedBytes reply, ReplyRoute route, uint64_t bytes_max) = 0;
+    // Returns true if the commands of `kind` have LeaderRequest::keeps_order.
+    virtual bool KeepsOrder(uint32_t kind) const = 0;
     // Returns an error reply if the leader must reject a forwarded command of `kind`, and nullopt otherwise.
     virtual std::optional<LeaderReply> RefuseForwarded(uint32_t kind) = 0;
     // Runs an RPC method that another node has forwarded to this one, under the rules of LocalCall.
@@ -172,6 +174,9 @@ class RequestRouter {
 
   // These handle the requests that other nodes have forwarded (request_router_serving.cc).
   void Serve(const LeaderRequest& request, const PeerCalls::Source& source);
+  // Returns the error for a request that `peer` has sent or answered without a term. That shows release 0.3.0,
+  // whose hello is the same as that of release 0.4.0.
+  static RpcStatus RefusalOfRelease(NodeId peer);
   void Reply(const PeerCalls::Source& source, const LeaderReply& reply);
   void OnWithdrawal(const PeerCalls::Source& source);
 
@@ -196,7 +201,6 @@ class RequestRouter {
   uint64_t last_attempt_ = 0;
   std::map<uint64_t, Attempt> attempts_;  // The terms ascend with the keys.
   Term applied_term_ = 0;
-  Term unbound_term_ = 0;  // The leader of this term runs a release that refuses bound requests.
   AcceptedRequests accepted_;
 
   int64_t tick_due_micros_ = 0;

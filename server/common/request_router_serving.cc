@@ -3,17 +3,25 @@
 #include <string_view>
 #include <utility>
 
+#include "runtime/codec/hello.h"
 #include "server/common/request_router.h"
 
 namespace lockstep::runtime {
 
+RpcStatus RequestRouter::RefusalOfRelease(NodeId peer) {
+  return {RpcCode::kFailedPrecondition, "lockstep: " + DescribeUnsupportedRelease("node " + ToString(peer))};
+}
+
 // If this node cannot tell the outcome of a bound request, it does not reply. The source finds it in its own log.
 void RequestRouter::Serve(const LeaderRequest& request, const PeerCalls::Source& source) {
+  if (source.term == 0 && !(request.method.empty() && protocol_.KeepsOrder(request.kind))) {
+    return Reply(source, {.status = RefusalOfRelease(source.node), .body = {}});
+  }
   const bool accepts = source.term == 0 ? leads() : LeadsIn(source.term) && accepted_.Accept(source);
   if (!accepts) return Reply(source, {.not_leader = true, .status = {}, .body = {}});
   if (!request.method.empty()) {
     return protocol_.CallForwarded(request, [this, source](const RpcStatus& status, std::string_view response) {
-      if (source.term != 0 && (Is(status, RequestError::kLeaderFailed) || Is(status, RequestError::kStopped))) return;
+      if (Is(status, RequestError::kLeaderFailed) || Is(status, RequestError::kStopped)) return;
       Reply(source, {.not_leader = Is(status, RequestError::kLeaderChanged),
                      .status = status,
                      .body = SharedBytes(std::string(response))});

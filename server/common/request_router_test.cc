@@ -7,12 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/codec/hello.h"
 #include "runtime/memory/memory_clock.h"
 
 namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kTimeoutMicros = 1'000'000;
+constexpr uint32_t kOrderedKind = 9;
 
 RpcStatus StatusOfError(RequestError error) { return {RpcCode::kUnavailable, std::to_string(static_cast<int>(error))}; }
 
@@ -75,6 +77,7 @@ class RoutingNode final : public Consensus, public SideChannel, public RequestRo
   LeaderReply AdmitReply(uint32_t, SharedBytes reply, RequestRouter::ReplyRoute, uint64_t) override {
     return {.status = {}, .body = std::move(reply)};
   }
+  bool KeepsOrder(uint32_t kind) const override { return kind == kOrderedKind; }
   std::optional<LeaderReply> RefuseForwarded(uint32_t) override { return std::nullopt; }
   void CallForwarded(const LeaderRequest& request, RequestRouter::CallDone done) override {
     commands.push_back(request.body);
@@ -116,24 +119,6 @@ class RequestRouterTest : public testing::Test {
     Elect(second_, 2);
     origin_.Apply(2, "");
     Pass();
-  }
-  // Handles the origin's messages as a leader that knows no terms: it refuses methods, and returns the last command.
-  std::string ServeAsEarlierRelease() {
-    std::string command;
-    for (const std::string& bytes : std::exchange(origin_.sent, {})) {
-      proto::PeerMessage message;
-      EXPECT_TRUE(message.ParseFromString(bytes));
-      const proto::PeerRequest request = message.request();
-      if (request.method().empty()) {
-        command = request.body();
-        continue;
-      }
-      message.mutable_reply()->set_id(request.id());
-      message.mutable_reply()->set_start(request.start());
-      message.mutable_reply()->set_code(static_cast<uint32_t>(RpcCode::kInternal));
-      origin_.router.ReceiveFromPeer(first_.raft.id, message.SerializeAsString());
-    }
-    return command;
   }
 
   MemoryClock clock_;
@@ -253,18 +238,36 @@ TEST_F(RequestRouterTest, ASnapshotHidesTheOutcome) {
   EXPECT_TRUE(origin_.sent.empty());
 }
 
-TEST_F(RequestRouterTest, OnlyTheTagTellsTheOutcomeAtALeaderOfAnEarlierRelease) {
+TEST_F(RequestRouterTest, ALeaderOfRelease030IsRefusedWithAdvice) {
   Elect(first_, 1);
   Route(origin_);
-  EXPECT_EQ(ServeAsEarlierRelease(), "");
+  proto::PeerMessage message;
+  ASSERT_TRUE(message.ParseFromString(std::exchange(origin_.sent, {}).at(0)));
+  // That release knows no terms, and refuses a method that it does not know.
+  const proto::PeerRequest request = message.request();
+  EXPECT_FALSE(request.method().empty());
+  message.mutable_reply()->set_id(request.id());
+  message.mutable_reply()->set_start(request.start());
+  message.mutable_reply()->set_code(static_cast<uint32_t>(RpcCode::kInternal));
+  origin_.router.ReceiveFromPeer(first_.raft.id, message.SerializeAsString());
   Pass();
-  const std::string committed = ServeAsEarlierRelease();
-  Route(origin_);
-  EXPECT_TRUE(ServeAsEarlierRelease().starts_with("put"));
-  origin_.Apply(1, committed);
-  FailOver();
-  EXPECT_EQ(result_, "own" + StatusOfError(RequestError::kLeaderFailed).text);
+  EXPECT_EQ(result_, "lockstep: " + DescribeUnsupportedRelease("node 2"));
   EXPECT_TRUE(origin_.sent.empty());
+}
+
+TEST_F(RequestRouterTest, AFollowerOfRelease030IsRefusedWithAdvice) {
+  Elect(first_, 1);
+  proto::PeerMessage message;
+  message.mutable_request()->set_body("put");
+  first_.router.ReceiveFromPeer(origin_.raft.id, message.SerializeAsString());
+  ASSERT_TRUE(message.ParseFromString(first_.sent.at(0)));
+  EXPECT_EQ(message.reply().text(), "lockstep: " + DescribeUnsupportedRelease("node 1"));
+  EXPECT_TRUE(first_.commands.empty());
+  // An ordered command has no term in any release.
+  Route(origin_, {.kind = kOrderedKind, .body = "batch", .keeps_order = true});
+  Pass();
+  origin_.DeliverTo(first_);
+  EXPECT_EQ(first_.commands, std::vector<std::string>{"batch"});
 }
 
 TEST_F(RequestRouterTest, ALostRequestIsWithdrawnAndRepeated) {

@@ -24,10 +24,10 @@ struct ListedMember {
 struct MembersPage {
   uint64_t cluster_id = 0;
   std::vector<ListedMember> members;
-  // The highest number that the table has ever given to a member. It is zero on the page of an earlier release.
+  // The highest number that the table has ever given to a member.
   uint32_t last_number = 0;
   // The answering member's data directory registers it at this address. After `member update`, that is the new one; a
-  // copy of a member has the original's. It is empty on the page of an earlier release.
+  // copy of a member has the original's. It is empty on the page of release 0.4.0.
   std::string registered_address;
 
   friend bool operator==(const MembersPage&, const MembersPage&) = default;

@@ -133,7 +133,7 @@ struct Settings {
   int64_t compaction_revisions_near_quota = INT64_MAX;  // It lowers that limit while half of the quota is in use.
   bool manages_quota = false;                           // See server/etcd/service/quota_keeper.h.
 
-  // No flag sets these three. The simulator uses them to stand in for an older release, and to make small data take the
+  // No flag sets these three. The simulator uses them to mix cluster versions, and to make small data take the
   // code paths for large data (ServiceOptions::threshold_divisor).
   uint32_t cluster_version_max = kvsm::kClusterVersionMax;
   uint64_t threshold_divisor = 1;

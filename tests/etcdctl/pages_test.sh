@@ -124,8 +124,6 @@ page 'Restore' >"$folder/restored"
 grep -q '^hello$' "$folder/restored" || fail 'the restored cluster has not the keys'
 
 for number in 1 2 3; do await "m$number has the usual version" '"version":"5"' cat "m$number.log"; done
-page 'Roll back'
-for number in 1 2 3; do await "m$number is downgraded" 'the cluster is downgraded' cat "m$number.log"; done
 stop_cluster
 
 # The remaining sections need only one member. The export provides the files of ZooKeeper that the import reads.

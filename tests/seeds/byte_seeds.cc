@@ -85,10 +85,10 @@ void WriteCodec(Folder& folder) {
     const std::string_view frame = std::string_view(bytes).substr(kFramePrefixBytes);
     folder.Add(std::string(1, static_cast<char>(frame.size())) + std::string(frame));
   }
-  Hello hello{.cluster = 42, .source = {1, 0}, .dest = {2, 0}};
+  Hello hello{.cluster = 42, .source = {1, 0}, .dest = {2, 0}, .progress_millis = 375};
   hello.address = "127.0.0.1:7001";
   folder.Add(EncodeHello(hello).view());
-  folder.Add(EncodeHelloReply({1, "", {2, 0}}).view());
+  folder.Add(EncodeHelloReply({kProtocolVersion, "", {2, 0}}).view());
   folder.Add(std::string(EncodeHello(hello).view()) + all);
 }
 

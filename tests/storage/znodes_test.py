@@ -10,7 +10,6 @@ from members import BEYOND_THE_LOG, HOST, PROGRAM, MemberTest, peer_url, wait_fo
 from znodes import EPHEMERAL, NO_SPACE, Op, Request, connect, resume, srvr, tree, try_connect, with_zookeeper
 
 NODES = 200
-INVALID_ACL = -114
 
 
 def persistent(nodes):
@@ -46,8 +45,8 @@ class ZnodesTest(MemberTest):
         identity = member.directory / 'member.json'
         self.assertIn('cluster_id', json.loads(identity.read_text()))
         handshake, expected = self.fill(member)
-        # A member that holds znodes deliberately omits `cluster_id` from its identity file. Earlier releases
-        # require that field, so they refuse to open the data directory.
+        # A member that holds znodes deliberately omits `cluster_id` from its identity file. Release 0.1.0
+        # requires that field, so it refuses to open the data directory.
         self.assertNotIn('cluster_id', json.loads(identity.read_text()))
         for engine in 'memory', 'disk', 'disk', 'memory', 'disk':
             member.kill()
@@ -56,7 +55,7 @@ class ZnodesTest(MemberTest):
                 self.assertEqual(tree(session), expected, engine)
                 session.call(Op.SET_DATA, '/node0', data=engine.encode())
                 expected = tree(session)
-        refusal = member.call('maintenance/downgrade', action='ENABLE', version='2')
+        refusal = member.call('maintenance/downgrade', action='ENABLE', version='5')
         self.assertIn('holds ZooKeeper data', refusal['message'])
 
     def test_new_members_get_the_znodes_and_one_goes_on_alone(self):
@@ -183,19 +182,15 @@ class ZnodesTest(MemberTest):
             self.assertEqual(session.call(Op.CREATE, '/small').error, 0)
 
     def test_a_downgrade_leaves_no_newer_version_to_replay(self):
-        member = self.start('memory')
-        wait_for(lambda: 'header' in member.call('maintenance/downgrade', action='ENABLE', version='4'), 'a downgrade')
+        member = self.start('memory', flags=['--max-learners=2'])
+        wait_for(lambda: 'header' in member.call('maintenance/downgrade', action='ENABLE', version='5'), 'a downgrade')
         wait_for(lambda: 'the cluster is downgraded' in member.log(), 'the report in the log')
         self.assertRegex(member.fetch('/metrics')[1], rb'lockstep_snapshot_index [1-9]')
         with connect(member) as session:
-            self.assertEqual(session.call(Op.CREATE, '/a', acl=[(31, 'sasl', 'ann')]).error, INVALID_ACL)
+            self.assertEqual(session.call(Op.CREATE, '/a').error, 0)
 
-    def test_a_downgrade_and_the_corrupt_alarm_close_the_port(self):
+    def test_the_corrupt_alarm_closes_the_port(self):
         member = self.start('memory')
-        wait_for(lambda: 'header' in member.call('maintenance/downgrade', action='ENABLE', version='3'), 'a downgrade')
-        self.assertIsNone(try_connect(member))
-        wait_for(lambda: 'needs cluster version 4' in member.log(), 'the reason in the log')
-        member.must('maintenance/downgrade', action='CANCEL')
         with connect(member) as session:
             member.must('maintenance/alarm', action='ACTIVATE', alarm='CORRUPT')
             self.assertIsNone(session.receive())

@@ -1,10 +1,11 @@
 #include "runtime/multi/admin/admin_protocol.h"
 
-#include <algorithm>
 #include <type_traits>
+#include <utility>
 
 #include "core/byte_reader.h"
 #include "core/varint.h"
+#include "runtime/codec/hello.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -27,16 +28,13 @@ void Visit(auto& fields, AdminRequest& r) {
 void Visit(auto& fields, ReplicaReport& r) {
   fields(r.group, r.id, r.kind, r.trouble, r.is_working, r.is_changing, r.leads, r.is_confirmed, r.is_moving,
          r.was_forced, r.has_addresses, r.term, r.last_term, r.last_index, r.applied_index, r.configuration_index,
-         r.voters, r.learners, r.copied_bytes, r.lost_keys, r.metrics);
-  if (fields.version >= 2) fields(r.needed_bytes);
-  if (fields.version >= 3) fields(r.incoming_voters, r.outgoing_voters);
-  if (fields.version >= 4) fields(r.identity, r.is_restoring, r.is_founding);
+         r.voters, r.learners, r.copied_bytes, r.lost_keys, r.metrics, r.needed_bytes, r.incoming_voters,
+         r.outgoing_voters, r.identity, r.is_restoring, r.is_founding);
 }
 
 void Visit(auto& fields, ProcessReport& r) {
-  fields(r.id, r.peer_address, r.has_destroyed, r.replicas);
-  if (fields.version >= 2) fields(r.free_bytes);
-  if (fields.version >= 4) fields(r.has_removed, r.known_groups, r.destroyed_groups, r.known_processes);
+  fields(r.id, r.peer_address, r.has_destroyed, r.replicas, r.free_bytes, r.has_removed, r.known_groups,
+         r.destroyed_groups, r.known_processes);
 }
 
 struct Encoder {
@@ -57,7 +55,6 @@ struct Encoder {
     }
   }
 
-  uint64_t version = 0;
   std::string bytes;
 };
 
@@ -78,34 +75,35 @@ struct Decoder {
   }
 
   ByteReader reader;
-  uint64_t version = 0;
 };
 
 std::string Encode(auto& message, uint64_t version) {
-  Encoder encoder{version};
+  Encoder encoder;
   encoder(version, message);
   return std::move(encoder.bytes);
 }
 
 template <typename Message>
-absl::StatusOr<Message> Decode(std::string_view bytes, uint64_t version_max) {
+absl::StatusOr<Message> Decode(std::string_view bytes, uint64_t expected_version) {
   Decoder decoder{ByteReader(bytes)};
   Message message;
-  decoder(decoder.version, message);
-  if (decoder.version >= 1 && decoder.version <= version_max && decoder.reader.done()) return message;
+  uint64_t version = 0;
+  decoder(version, message);
+  if (version == expected_version && decoder.reader.done()) return message;
   return absl::InvalidArgumentError("an administrative message is malformed, or of a later version");
 }
 
 }  // namespace
 
 std::string EncodeAdminRequest(AdminRequest request) { return Encode(request, kRequestVersion); }
-std::string EncodeProcessReport(ProcessReport report, uint64_t version) {
-  return Encode(report, std::clamp<uint64_t>(version, 1, kReportVersion));
-}
+std::string EncodeProcessReport(ProcessReport report) { return Encode(report, kReportVersion); }
 absl::StatusOr<AdminRequest> DecodeAdminRequest(std::string_view bytes) {
   return Decode<AdminRequest>(bytes, kRequestVersion);
 }
 absl::StatusOr<ProcessReport> DecodeProcessReport(std::string_view bytes) {
+  if (!bytes.empty() && static_cast<uint8_t>(bytes.front()) < kReportVersion) {
+    return absl::FailedPreconditionError(DescribeUnsupportedRelease("the process"));
+  }
   return Decode<ProcessReport>(bytes, kReportVersion);
 }
 

@@ -1,12 +1,9 @@
 // This header defines the administrative requests to one process, and their replies. They are the payloads of client
 // calls that name no group. Every request can be repeated. Unavailable means that a later attempt may succeed.
 //
-// A message is its version (1), followed by its fields in the order of admin_protocol.cc. Numbers and flags are
-// varints, and a string or a list begins with its size. Only kList and kDescribe have a reply, a ProcessReport.
-// Version 2 of that reply adds the free and the needed space. A client asks for it by setting `source` to 2, which
-// earlier releases ignore.
-// Version 3 adds the halves of a joint configuration, and is asked for in the same way. Version 4 adds what an
-// empty replica waits for, the group's identity, and what the process remembers of the cluster.
+// A message is its version, followed by its fields in the order of admin_protocol.cc. Numbers and flags are varints,
+// and a string or a list begins with its size. A request has version 1. Only kList and kDescribe have a reply, a
+// ProcessReport of kReportVersion. In those two requests, `source` is the newest version of it that the client reads.
 #ifndef LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_
 #define LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_
 
@@ -41,7 +38,7 @@ enum class AdminVerb : uint8_t {
   // other replica of `group` on any process, so the id may have been used before.
   kRestore = 12,
   kForget = 13,  // Forgets the addresses of the process with the number `replica.number`.
-  // Undoes the refusal of the id that kDestroy has left, before a restore. Earlier releases lack this verb.
+  // Undoes the refusal of the id that kDestroy has left, before a restore.
   kReleaseId = 14,
 };
 
@@ -59,8 +56,9 @@ struct AdminRequest {
 };
 
 std::string EncodeAdminRequest(AdminRequest request);
-std::string EncodeProcessReport(ProcessReport report, uint64_t version = 1);
-// These functions return InvalidArgument if `bytes` are malformed or of a later version.
+std::string EncodeProcessReport(ProcessReport report);
+// These functions return InvalidArgument if `bytes` are malformed or of a later version. A report of a
+// release before 0.4.0 gives FailedPrecondition.
 absl::StatusOr<AdminRequest> DecodeAdminRequest(std::string_view bytes);
 absl::StatusOr<ProcessReport> DecodeProcessReport(std::string_view bytes);
 

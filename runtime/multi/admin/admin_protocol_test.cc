@@ -18,31 +18,25 @@ TEST(AdminProtocolTest, TheEncodingIsStableAndMustBeComplete) {
   EXPECT_FALSE(DecodeAdminRequest("\2" + bytes.substr(1)).ok());
 }
 
-TEST(AdminProtocolTest, OnlyAClientThatAsksGetsTheFreeSpace) {
-  const ProcessReport report{.id = {4, 1}, .free_bytes = 9};
-  EXPECT_EQ(EncodeProcessReport(report, /*version=*/0), std::string("\1\4\1\0\0\0", 6));
-  EXPECT_EQ(DecodeProcessReport(EncodeProcessReport(report, 0)).value().free_bytes, UINT64_MAX);
-  EXPECT_EQ(DecodeProcessReport(EncodeProcessReport(report, kReportVersion + 1)).value().free_bytes, 9);
+TEST(AdminProtocolTest, AReportHasTheEncodingOfRelease040) {
+  const ReplicaReport replica{.group = 7,
+                              .needed_bytes = 5,
+                              .incoming_voters = {{1, 0}},
+                              .outgoing_voters = {{2, 0}},
+                              .identity = 6,
+                              .is_restoring = true};
+  const std::string bytes =
+      EncodeProcessReport({.id = {4, 1}, .replicas = {replica}, .free_bytes = 9, .known_groups = {7}});
+  EXPECT_EQ(bytes, std::string("\4\4\1\0\0\1\7", 7) + std::string(21, '\0') +
+                       std::string("\5\1\1\0\1\2\0\6\1\0\11\0\1\7\0\0", 16));
+  EXPECT_EQ(EncodeProcessReport(DecodeProcessReport(bytes).value()), bytes);
+  EXPECT_TRUE(absl::IsInvalidArgument(DecodeProcessReport("\5" + bytes.substr(1)).status()));
 }
 
-TEST(AdminProtocolTest, AReportOfVersion2LacksOnlyTheHalvesOfAJointConfiguration) {
-  const ProcessReport report{
-      .replicas = {{.needed_bytes = 5, .incoming_voters = {{1, 0}}, .outgoing_voters = {{2, 0}}}}, .free_bytes = 9};
-  for (const uint64_t version : {2, 3}) {
-    const ProcessReport decoded = DecodeProcessReport(EncodeProcessReport(report, version)).value();
-    EXPECT_EQ(decoded.free_bytes, 9);
-    EXPECT_EQ(decoded.replicas.at(0).needed_bytes, 5);
-    EXPECT_EQ(decoded.replicas.at(0).outgoing_voters.empty(), version == 2);
-  }
-}
-
-TEST(AdminProtocolTest, AReportOfVersion3CallsNoStoppedReplicaEmpty) {
-  const ProcessReport report{.replicas = {{.identity = 5, .is_restoring = true}}, .known_groups = {7}};
-  for (const uint64_t version : {3, 4}) {
-    const ProcessReport decoded = DecodeProcessReport(EncodeProcessReport(report, version)).value();
-    EXPECT_EQ(decoded.replicas.at(0).is_empty(), version == 4);
-    EXPECT_EQ(decoded.known_groups.empty(), version == 3);
-  }
+TEST(AdminProtocolTest, AReportOfAReleaseBefore040IsRefusedWithAdvice) {
+  const absl::Status status = DecodeProcessReport(std::string("\3\4\1\0\0\0\11", 7)).status();
+  EXPECT_TRUE(absl::IsFailedPrecondition(status));
+  EXPECT_NE(status.message().find("upgrade through 0.4.0"), std::string::npos) << status;
 }
 
 }  // namespace

@@ -118,8 +118,12 @@ void AdminService::Handle(const std::string& client, std::string_view bytes, con
   if (request->process != kNoNode && request->process != host_.groups.options().id) {
     return done({absl::UnavailableError("another process has taken this address")});
   }
-  if (request->verb == AdminVerb::kDescribe) return Describe(request->group, request->source, done);
-  if (request->verb == AdminVerb::kList) return done(Reply(List(request->group), request->source));
+  const bool wants_report = request->verb == AdminVerb::kDescribe || request->verb == AdminVerb::kList;
+  if (wants_report && request->source < kReportVersion) {
+    return done({absl::FailedPreconditionError("this client is of a release before 0.4.0: upgrade it")});
+  }
+  if (request->verb == AdminVerb::kDescribe) return Describe(request->group, done);
+  if (request->verb == AdminVerb::kList) return done(Reply(List(request->group)));
   if (request->verb == AdminVerb::kForget) {
     host_.log(absl::StrCat("the administrator '", client, "' asks to forget process ", request->replica.number));
     Forget(request->replica.number);
@@ -281,9 +285,9 @@ ProcessReport AdminService::List(GroupId after) const {
   return page;
 }
 
-void AdminService::Describe(GroupId id, uint64_t version, const AnswerDone& done) {
+void AdminService::Describe(GroupId id, const AnswerDone& done) {
   const auto pending = std::make_shared<AnswerDone>(done);
-  const auto answer = lifetime_.Guard([this, id, version, pending](bool has_majority) {
+  const auto answer = lifetime_.Guard([this, id, pending](bool has_majority) {
     if (*pending == nullptr) return;
     const LoggedGroup::State logged = host_.groups.log().Find(id).state;
     ProcessReport report{.has_destroyed = logged == LoggedGroup::State::kDestroyed,
@@ -296,7 +300,7 @@ void AdminService::Describe(GroupId id, uint64_t version, const AnswerDone& done
         replica.is_confirmed = replica.configuration_index <= state.commit_index && !state.configuration().joint();
       }
     }
-    std::exchange(*pending, nullptr)(Reply(std::move(report), version));
+    std::exchange(*pending, nullptr)(Reply(std::move(report)));
   });
   Group* const group = host_.groups.Find(id);
   if (group == nullptr || group->state().role != Role::kLeader) return answer(false);
@@ -349,11 +353,11 @@ ReplicaReport AdminService::ReportOn(GroupId id) const {
   return report;
 }
 
-Answer AdminService::Reply(ProcessReport report, uint64_t version) const {
+Answer AdminService::Reply(ProcessReport report) const {
   report.free_bytes = host_.groups.free_data_bytes();
   report.id = host_.groups.options().id;
   report.peer_address = host_.groups.announced_address();
-  return {.reply = EncodeProcessReport(std::move(report), version)};
+  return {.reply = EncodeProcessReport(std::move(report))};
 }
 
 }  // namespace lockstep::runtime

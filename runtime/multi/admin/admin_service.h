@@ -49,9 +49,9 @@ class AdminService {
   void RunAside(std::function<void()> work, std::function<void()> done) const;
   void Delete(const AdminRequest& request, const AnswerDone& done);
   ProcessReport List(GroupId after) const;
-  void Describe(GroupId id, uint64_t version, const AnswerDone& done);
+  void Describe(GroupId id, const AnswerDone& done);
   ReplicaReport ReportOn(GroupId id) const;
-  Answer Reply(ProcessReport report, uint64_t version) const;
+  Answer Reply(ProcessReport report) const;
 
   const Host host_;
   const AdminOptions options_;

@@ -59,8 +59,8 @@ struct ProcessReport {
   std::vector<ReplicaReport> replicas;  // The replicas are in ascending order of their groups.
   uint64_t free_bytes = UINT64_MAX;     // This is the free space for bulk data, or UINT64_MAX if it is unknown.
   bool has_removed = false;             // The process has deleted its replica of the group that it was asked about.
-  // The next three lists say what the process remembers of the whole cluster, in ascending order. They are empty if it
-  // runs an earlier release. A known group has existed, or the program needs it.
+  // The next three lists say what the process remembers of the whole cluster, in ascending order. A known group has
+  // existed, or the program needs it.
   std::vector<uint64_t> known_groups;
   std::vector<uint64_t> destroyed_groups;
   std::vector<uint64_t> known_processes;

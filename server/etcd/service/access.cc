@@ -163,7 +163,7 @@ Asker Access::Of(const RpcControl& call) {
 }
 
 // Returns the identity under which this member proposes its own commands. While authentication is disabled, they carry
-// no identity, because members of older releases do not support one.
+// no identity, because cluster version 1 has none.
 Asker Access::Own() const { return auth().enabled() ? Asker::Member() : Asker(); }
 
 // ---- Extending the lifetime of auth tokens that are in use.

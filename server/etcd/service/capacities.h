@@ -2,7 +2,7 @@
 // voters can hold, so that one small member does not stop the writes of all.
 //
 // A member asks the others only while it holds more than half of the smallest capacity that it knows, and its question
-// tells its own. A member that has never answered, such as one of an earlier release, counts as being as large as this.
+// tells its own. A member that has never answered counts as being as large as this.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_CAPACITIES_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_CAPACITIES_H_
 

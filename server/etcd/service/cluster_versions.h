@@ -1,8 +1,8 @@
 // ClusterVersions maintains the replicated cluster version (kvsm/cluster_version.h) on one member.
 //
 // The leader raises the version once every member is connected and supports the new one. Each member that has caught
-// up refuses peers that do not support the current version, because older releases skip unknown commands instead of
-// stopping. An operator lowers the version with Maintenance.Downgrade before rolling back.
+// up refuses peers that do not support the current version, because they could not apply its commands. An operator
+// can lower the version with Maintenance.Downgrade, but not below 5.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_CLUSTER_VERSIONS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_CLUSTER_VERSIONS_H_
 

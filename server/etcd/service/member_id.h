@@ -19,8 +19,8 @@ constexpr uint64_t MemberOf(NodeId node) { return kvsm::MemberId(node.number, no
 inline std::string HexId(NodeId node) { return absl::StrCat(absl::Hex(MemberOf(node))); }
 
 // Returns the id of a member that joins as `number`. An older copy of the cluster issues the same numbers again, so 20
-// bits of `random` keep its members from passing for the real ones. The bits above them repeat the number, because
-// earlier releases expect a later member to have a higher id.
+// bits of `random` keep its members from passing for the real ones. The bits above them repeat the number, so that
+// a later member has a higher id.
 constexpr uint64_t NewMemberId(uint32_t number, uint64_t random) {
   constexpr int kRandomBits = 20;
   const uint32_t rank = std::min(number, UINT32_MAX >> kRandomBits);

@@ -94,7 +94,7 @@ struct ServiceOptions {
   uint64_t threshold_divisor = 1;
   uint64_t Threshold(uint64_t normal) const { return std::max<uint64_t>(1, normal / threshold_divisor); }
 
-  // The newest cluster version that this member uses. Tests lower it to stand in for an older release.
+  // The newest cluster version that this member uses. Tests lower it to make clusters of mixed versions.
   uint32_t cluster_version_max = kvsm::kClusterVersionMax;
   // While this member leads, it admits this many learners. Each costs the leader as much bandwidth as a voter.
   uint32_t learners_max = 1;

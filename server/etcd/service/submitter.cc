@@ -115,8 +115,7 @@ void Submitter::SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::A
 LeaderRequest Submitter::MakeRequest(const kvsm::Asker& asker, CommandKind kind, std::string_view body) const {
   LeaderRequest request{.body = std::string(body)};
   request.reply_bytes_max = std::min<uint64_t>(responses_.limit(), kForwardedBytesMax);
-  // The ZooKeeper server takes an overtaken batch for lost, and sends it again.
-  request.keeps_order = kind == CommandKind::kZnodes;
+  request.keeps_order = KeepsOrder(static_cast<uint32_t>(kind));
   kvsm::AddAsker(asker, kind, request.body);
   request.kind = static_cast<uint32_t>(kind);
   return request;
@@ -183,6 +182,9 @@ LeaderReply Submitter::AdmitReply(uint32_t raw_kind, SharedBytes bytes, RequestR
   }
   return {.status = {}, .body = responses_.Count(std::move(bytes))};
 }
+
+// The ZooKeeper server takes an overtaken batch for lost, and sends it again.
+bool Submitter::KeepsOrder(uint32_t kind) const { return static_cast<CommandKind>(kind) == CommandKind::kZnodes; }
 
 std::optional<LeaderReply> Submitter::RefuseForwarded(uint32_t kind) {
   const RpcStatus refusal = forwarded_check_ ? forwarded_check_(static_cast<CommandKind>(kind)) : RpcStatus();

@@ -92,6 +92,7 @@ class Submitter final : private RequestRouter::Protocol {
   SharedBytes EncodeCommand(const LeaderRequest& request) override;
   LeaderReply AdmitReply(uint32_t kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
                          uint64_t bytes_max) override;
+  bool KeepsOrder(uint32_t kind) const override;
   std::optional<LeaderReply> RefuseForwarded(uint32_t kind) override;
   void CallForwarded(const LeaderRequest& request, CallDone done) override;
   void FinishCall(std::string_view method, const SharedBytes& bytes, CallDone done) override;

@@ -26,7 +26,7 @@ absl::Status PackRestoredMember(Files& files, bool is_installed) {
   absl::Status status = files.MakeDirectory(kPackedDirectory);
   if (!status.ok()) return status;
   if (is_installed) return MoveDurably(files, "member.json", PackedPath("member.json"));
-  // Without this file, an earlier release would create an empty member here. The installation replaces it.
+  // Without this file, release 0.3.0 would create an empty member here. The installation replaces it.
   status = ReplaceFile(files, "member", "identity", "lockstep restore, format 2\n");
   if (status.ok()) status = MoveDurably(files, kRestoreDirectory, PackedPath(kRestoreDirectory));
   return status.ok() ? MoveDurably(files, kRestoreStateFile, PackedPath(kRestoreStateFile)) : status;
