@@ -28,7 +28,7 @@
 #include "runtime/driver/driver.h"
 #include "runtime/driver/requests.h"
 #include "runtime/group/bootstrap/founder.h"
-#include "runtime/group/bootstrap/witness.h"
+#include "runtime/group/bootstrap/rollback_detector.h"
 #include "runtime/group/clients/client_addresses.h"
 #include "runtime/group/clients/client_port.h"
 #include "runtime/group/data_directory.h"

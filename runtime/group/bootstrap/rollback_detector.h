@@ -87,7 +87,6 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
 
   // Saves the roster if it has changed. Call on clean shutdown.
   void Flush();
-  void Rest() { Flush(); }  // Earlier releases used this name.
 
  private:
   // A run that begins with this extent continues whatever a peer has seen before it.
@@ -118,7 +117,6 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   void Store(const roster::Roster& roster, std::function<absl::Status()> prepare, const Completion& done);
   void Inherit(NodeId source, const roster::Roster& theirs);
   void Greet(NodeId dest, bool asks);
-  void SendPosition(NodeId dest, std::string_view prefix);
   void ReceiveNote(NodeId source, std::string_view bytes);
   void Hear(NodeId source, const roster::Roster& theirs);
   void SayRefused(NodeId dest);

@@ -57,8 +57,6 @@ struct ClientMemberStatus {
   friend bool operator==(const ClientMemberStatus&, const ClientMemberStatus&) = default;
 };
 
-using ClientNews = ClientMemberStatus;  // Earlier releases used this name.
-
 enum class ClientCallKind : uint8_t { kPropose = 1, kReadLinearizable, kReadLease, kReadStale };
 
 struct ClientCall {
