@@ -19,7 +19,6 @@ constexpr std::string_view kCountRow = "\1c";
 constexpr std::string_view kGarbageRow = "\1g";
 constexpr std::string_view kSummaryRow = "\1s";
 constexpr std::string_view kNumbersRow = "\1n";
-constexpr std::string_view kFormatRow = "\1f";  // This row holds the format version (DiskEngine::kFormat).
 
 std::string RowOf(std::initializer_list<int64_t> numbers) {
   std::string row;
@@ -231,16 +230,6 @@ void DiskEngine::RemoveUnended() {
     const ChangePosition position{change.mod_revision, change.sub};
     database_->Check(turn_->batch.Delete(database_->changes_, ChangePlace(state_, position)));
   }
-  Flush();
-}
-
-void DiskEngine::WeighAll() {
-  VersionView found;
-  for (KeyCursor walk = KeysOf(KeyRange::From("").WithValues(false)); !walk.is_over(); walk.Next()) {
-    if (walk.Find(kNewest, found)) counts_.Weigh(walk.key(), WeightOf(found, walk.bytes_found()), found.mod_revision);
-  }
-  SetRow(kFormatRow, kFormat);
-  AddRows();
   Flush();
 }
 

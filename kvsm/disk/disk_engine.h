@@ -176,6 +176,7 @@ class DiskEngine final : public Engine {
   void ExpandTombstone(size_t keys_max);
 
   // ---- batches.cc
+  static constexpr std::string_view kFormatRow = "\1f";  // This row holds the format version.
   // Writes the pending write batch to RocksDB, so that iterators see its versions. This does not commit the changes:
   // recovery rolls them back after a crash unless EndTurn has committed them.
   void Flush() const;
@@ -196,6 +197,8 @@ class DiskEngine final : public Engine {
   bool LoadRows();
   // Removes the versions of a batch that was never committed.
   void RemoveUnended();
+
+  // ---- migrate.cc
   // Computes the size in bytes and the number of leased keys (KeyWeight) for every bucket of adjacent keys. On-disk
   // format 2 did not store these totals.
   void WeighAll();

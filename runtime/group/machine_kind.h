@@ -1,8 +1,8 @@
 // These functions record in a data directory whether its commands and snapshots are those of a SessionMachine.
 //
 // A SessionMachine drops the commands of a plain (sessionless) state machine as malformed, and a plain one would take
-// the session headers for commands. The file `machine` holds one line that names the kind. Earlier releases did not
-// write it, so for their directories the kind is inferred from the snapshot or the log.
+// the session headers for commands. The file `machine` holds one line that names the kind. For a directory
+// without that file, the kind is inferred from the snapshot or the log (migrate.h).
 #ifndef LOCKSTEP_RUNTIME_GROUP_MACHINE_KIND_H_
 #define LOCKSTEP_RUNTIME_GROUP_MACHINE_KIND_H_
 

@@ -12,11 +12,8 @@
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ACKNOWLEDGED_POSITION_H_
 
 #include <map>
-#include <string>
-#include <string_view>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "core/state.h"
 #include "runtime/group/bootstrap/founding.h"
 
@@ -41,11 +38,6 @@ bool Learn(const State& state, AcknowledgedPositions& positions);
 absl::Status Examine(const State& state, NodeId peer, const AcknowledgedPosition& position);
 // Does the same for a node that is in `term`, and whose log ends at `last`.
 absl::Status ExamineExtent(Term term, Index last, NodeId peer, const AcknowledgedPosition& position);
-
-// Encodes the positions as lines of text.
-std::string ToText(const AcknowledgedPositions& positions);
-// Parses the result of ToText. Errors: InvalidArgument if `text` is malformed.
-absl::StatusOr<AcknowledgedPositions> ParseAcknowledgedPositions(std::string_view text);
 
 }  // namespace lockstep::runtime
 

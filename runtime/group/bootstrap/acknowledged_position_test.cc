@@ -52,16 +52,5 @@ TEST(AcknowledgedPositionTest, OnlyWhatIsCertainCounts) {
       << refused;
 }
 
-TEST(AcknowledgedPositionTest, IsReadAsItWasWritten) {
-  const AcknowledgedPositions known = {{{2, 0}, {3, 9, 7}}, {{3, 4}, {UINT64_MAX, 1, 0}}};
-  const auto read = ParseAcknowledgedPositions(ToText(known));
-  ASSERT_TRUE(read.ok()) << read.status();
-  EXPECT_EQ(*read, known);
-  for (const char* bad : {"testimony", "testimony 1 0 1 1", "testimony 1 0 1 1 x", "testimony 4294967296 0 1 1 1",
-                          "testimony 1 0 1 1 1\ntestimony 1 0 2 2 2"}) {
-    EXPECT_FALSE(ParseAcknowledgedPositions(bad).ok()) << bad;
-  }
-}
-
 }  // namespace
 }  // namespace lockstep::runtime

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/crc32c.h"
 #include "runtime/group/bootstrap/ancestry.h"
+#include "runtime/group/bootstrap/migrate.h"
 #include "runtime/group/bootstrap/number_line.h"
 #include "runtime/machine/epoch.h"
 
@@ -69,14 +70,6 @@ absl::Status OtherGroupError(NodeId source) {
       absl::StrCat("node ", ToString(source),
                    " belongs to another group or cluster that was created with the same id. Delete the data of the "
                    "one that is no longer in use"));
-}
-
-absl::StatusOr<Roster> DecodePositions(std::string_view text) {
-  const auto positions = ParseAcknowledgedPositions(text);
-  if (!positions.ok()) return positions.status();
-  Roster roster;
-  for (const auto& [node, position] : *positions) roster.members[node] = {{}, position, position};
-  return roster;
 }
 
 }  // namespace
@@ -243,7 +236,7 @@ std::string Encode(const Roster& roster) {
 absl::StatusOr<Roster> Decode(std::string_view text) {
   const std::string_view format = text.substr(0, kFormatLine.size());
   if (format != kFormatLine && format != kFormatLineWithAncestry && format != kFormatLineWithRollback)
-    return DecodePositions(text);
+    return DecodeFormat1(text);
   std::string_view rest = text.substr(kFormatLine.size());
   std::array<uint64_t, 2> group{};
   bool is_intact = TakeLine(rest, "group", group);

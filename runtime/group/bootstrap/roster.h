@@ -138,7 +138,7 @@ bool Absorb(NodeId self, Roster& mine, NodeId source, const Roster& theirs);
 
 // Encodes a roster as lines of text with a checksum, for files and messages.
 std::string Encode(const Roster& roster);
-// Parses the result of Encode, or the positions of an earlier release. Errors: InvalidArgument.
+// Parses the result of Encode, or a roster of format 1 (migrate.h). Errors: InvalidArgument.
 absl::StatusOr<Roster> Decode(std::string_view text);
 
 }  // namespace lockstep::runtime::roster

@@ -35,6 +35,12 @@ TEST(RosterTest, EveryDamagedByteIsNoticed) {
 
 TEST(RosterTest, ThePositionsOfAnEarlierReleaseAreKept) {
   EXPECT_EQ(Decode("testimony 2 0 3 9 8\n").value_or(Roster()).Find({2, 0}), (Entry{{}, {3, 9, 8}, {3, 9, 8}}));
+  const auto two = Decode("testimony 2 0 3 9 7\ntestimony 3 4 18446744073709551615 1 0\n");
+  EXPECT_EQ(two.value_or(Roster()).Find({3, 4}).heard, (AcknowledgedPosition{UINT64_MAX, 1, 0}));
+  for (const char* bad : {"testimony", "testimony 1 0 1 1", "testimony 1 0 1 1 x", "testimony 4294967296 0 1 1 1",
+                          "testimony 1 0 1 1 1\ntestimony 1 0 2 2 2"}) {
+    EXPECT_FALSE(Decode(bad).ok()) << bad;
+  }
 }
 
 TEST(RosterTest, ANodeThatLostItsDiskCannotStopAnother) {

@@ -1,32 +1,18 @@
 #include "runtime/storage/stamp/stamp.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "runtime/storage/stamp/migrate.h"
 
 namespace lockstep::runtime {
 namespace {
 
-// With this prefix, release 0.3.0 checks and renews a member's stamps too.
 constexpr const char* kStampPrefix = "tie-";
-constexpr uint64_t kStoreFileBytesMax = 4096;
-
-// Parses "WRITER" or "WRITER-POSITION".
-Stamp ParseStamp(const std::string& text, std::string path) {
-  const std::pair<std::string, std::string> fields = absl::StrSplit(text, absl::MaxSplits('-', 1));
-  Stamp stamp{.path = std::move(path)};
-  const bool has_position = fields.second.empty() || absl::SimpleAtoi(fields.second, &stamp.position);
-  if (!has_position || !absl::SimpleHexAtoi(fields.first, &stamp.writer)) stamp.writer = 0;
-  return stamp;
-}
-
-bool IsOwnerLabel(const std::string& name) {
-  const std::vector<std::string> fields = absl::StrSplit(name, '-');
-  return fields.size() == 3 && fields[0] == "owner" && fields[1].size() == 16;
-}
 
 absl::Status RemoveExcept(Files& files, const std::string& directory, const std::string& kept) {
   const auto stamps = ReadStamps(files, directory);
@@ -39,22 +25,27 @@ absl::Status RemoveExcept(Files& files, const std::string& directory, const std:
 
 }  // namespace
 
+Stamp ParseStamp(const std::string& text, std::string path) {
+  const std::pair<std::string, std::string> fields = absl::StrSplit(text, absl::MaxSplits('-', 1));
+  Stamp stamp{.path = std::move(path)};
+  const bool has_position = fields.second.empty() || absl::SimpleAtoi(fields.second, &stamp.position);
+  if (!has_position || !absl::SimpleHexAtoi(fields.first, &stamp.writer)) stamp.writer = 0;
+  return stamp;
+}
+
 absl::StatusOr<Stamps> ReadStamps(Files& files, const std::string& directory) {
   const auto names = files.List(directory);
   if (absl::IsNotFound(names.status())) return Stamps();
   if (!names.ok()) return names.status();
   Stamps stamps;
   for (const std::string& name : *names) {
-    // An operator's own files may have names like those of release 0.3.0.
-    if (name.starts_with(kStampPrefix) || IsOwnerLabel(name)) {
+    if (name.starts_with(kStampPrefix)) {
       stamps.push_back(ParseStamp(name.substr(name.find('-') + 1), PathIn(directory, name)));
-    } else if ((name == "store" || name == "store.pending") && !files.List(PathIn(directory, name)).ok()) {
-      const auto text = ReadWholeFile(files, PathIn(directory, name), kStoreFileBytesMax);
-      if (!text.ok() && !absl::IsResourceExhausted(text.status())) return text.status();
-      if (!text.ok() || !text->starts_with("lockstep store, ")) continue;
-      stamps.push_back(ParseStamp(text->substr(text->rfind(' ') + 1), PathIn(directory, name)));
-      stamps.back().position = name == "store" ? 1 : 0;
+      continue;
     }
+    const auto former = ReadFormerStamp(files, directory, name);
+    if (!former.ok()) return former.status();
+    if (const std::optional<Stamp>& stamp = *former; stamp.has_value()) stamps.push_back(*stamp);
   }
   return stamps;
 }

@@ -23,6 +23,9 @@ struct Stamp {
 };
 using Stamps = std::vector<Stamp>;
 
+// Parses "WRITER" or "WRITER-POSITION", which the file at `path` states.
+Stamp ParseStamp(const std::string& text, std::string path);
+
 // Returns the stamps of `directory`, which may be missing, including the files that release 0.3.0 wrote in their place.
 absl::StatusOr<Stamps> ReadStamps(Files& files, const std::string& directory);
 
