@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Tests rolling upgrades and rollbacks with real daemons. LAST is lockstepd as released in the commit 004e1987, and
-# FIRST to FIFTH as in 88e9bd0, 3eb15a3, 77c0248, ef9bbf2 and 72a09da2.
+# Tests with real daemons that a cluster rolls from and to release 0.4.0, that an older peer is refused with advice, and
+# that the data of each older release opens after all members have stopped. LAST is lockstepd as released in the commit
+# 004e1987, and FIRST to FIFTH as in 88e9bd0, 3eb15a3, 77c0248, ef9bbf2 and 72a09da2.
 #
 #   rolling_upgrade.sh LOCKSTEPD LAST [FIRST SECOND THIRD FOURTH FIFTH]
 #
@@ -59,13 +60,6 @@ enable_auth() {
   user=(--user=root:secret)
 }
 
-downgrade() { # REQUEST
-  local token
-  token="$(curl -s "${client_url[1]}/v3/auth/authenticate" -d '{"name":"root","password":"secret"}' |
-    sed -n 's/.*"token":"\([^"]*\)".*/\1/p')"
-  curl -s "${client_url[1]}/v3/maintenance/downgrade" ${token:+-H "Authorization: $token"} -d "$1"
-}
-
 expect_upgraded() {
   local number
   for number in 1 2 3; do
@@ -83,17 +77,12 @@ begin() { # NAME PROGRAM FLAGS...
   write_and_verify 'before the upgrade'
 }
 
-# Rolls the cluster back to an earlier release, and then upgrades it again.
-roll_back_and_forth() { # PROGRAM VERSION
+# Stops all members, and starts them with the current daemon.
+upgrade_at_once() {
   local number
-  await 'the cluster is downgraded' "\"version\":\"$2\"" downgrade "{\"action\":\"ENABLE\",\"version\":\"$2\"}"
-  for number in 1 2 3; do await "m$number is downgraded" "[$2]" metric "$number" lockstep_cluster_version; done
-  for number in 1 2 3; do await "m$number reports the downgrade" 'the cluster is downgraded' log_of "$number"; done
-  roll 'rolled back' "$1" 1 2 3
-  roll 'upgraded again' "$current" 3 2 1
-  # A snapshot that the old release took does not record the downgrade, so there may be no downgrade left to cancel.
-  downgrade '{"action":"CANCEL"}' >/dev/null
-  expect_upgraded
+  stop_cluster
+  cluster_program="$current"
+  for number in 1 2 3; do start_member "$number"; done
 }
 
 # Checks that every member has stored the same group identity, and an identity for each of the three members.
@@ -143,59 +132,54 @@ add_and_remove() { # PROGRAM
   rm -r "$cluster_folder/m4"
 }
 
-# Tests a release that has the current cluster version, so that a rollback needs no downgrade.
-from_same_version() { # COMMIT PROGRAM ENGINE
-  begin "from-$1-$3" "$2" --storage-engine="$3" --bcrypt-cost=4
+for engine in memory disk; do
+  begin "from-004e1987-$engine" "$last" --storage-engine="$engine" --bcrypt-cost=4
   roll upgraded "$current" 1 2
-  add_and_remove "$2"
+  add_and_remove "$last"
   add_and_remove "$current"
   enable_auth
   roll upgraded "$current" 3
   expect_upgraded
-  roll 'rolled back' "$2" 1 2 3
-  restore_with "$2"
-}
-
-for engine in memory disk; do from_same_version 004e1987 "$last" "$engine"; done
+  roll 'rolled back' "$last" 1 2 3
+  restore_with "$last"
+done
 [[ -n $first ]] || { echo PASS && exit; }
 
-for engine in memory disk; do
-  from_same_version 72a09da2 "$fifth" "$engine"
-  from_same_version ef9bbf2 "$fourth" "$engine"
-done
+all_logs() { cat "$cluster_folder"/m?.log; }
+write_through_each() {
+  local number
+  for number in 1 2 3; do ctl "$number" put probe value || true; done
+}
 
-for engine in memory disk; do
-  begin "from-77c0248-$engine" "$third" --storage-engine="$engine"
-  roll upgraded "$current" 1 2 3
-  expect_identities
+# Upgrades one member of an older cluster, and awaits the advice in the output of COMMAND.
+expect_refusal() { # COMMIT PROGRAM COMMAND
+  begin "beside-$1" "$2"
+  replace 1 "$current"
+  await 'the older release is refused' 'upgrade through 0.4.0, or stop all members first' "$3"
+}
+
+expect_refusal 88e9bd0 "$first" all_logs
+expect_refusal 3eb15a3 "$second" all_logs
+expect_refusal 77c0248 "$third" all_logs
+# Release 0.3.0 connects as release 0.4.0 does, and is recognized when a write is forwarded.
+expect_refusal ef9bbf2 "$fourth" write_through_each
+expect_refusal 72a09da2 "$fifth" write_through_each
+
+expect_data_opens() {
+  upgrade_at_once
+  write_and_verify 'after the upgrade'
   expect_upgraded
-  roll_back_and_forth "$third" 4
   expect_identities
-done
+}
 
 begin from-88e9bd0 "$first"
-roll upgraded "$current" 1 2
-for number in 1 2; do
-  expect "m$number refuses users while m3 is old" 'needs cluster version 2' ctl "$number" user add root:secret
-done
-roll upgraded "$current" 3
-expect_upgraded
-expect_identities
-roll_back_and_forth "$first" 1
-enable_auth
-write_and_verify 'with authentication'
-replace 3 "$first"
-await 'a rollback without a downgrade is refused' 'upgrade that node' log_of 1
-await 'the others go on' OK ctl 1 put "key$((++written))" 'without m3'
-expect 'the old member serves nothing' 'not without m3' etcdctl --endpoints="${client_url[3]}" get "key$written"
-
-for engine in memory disk; do
-  begin "from-3eb15a3-$engine" "$second" --storage-engine="$engine" --bcrypt-cost=4
-  enable_auth
-  roll upgraded "$current" 1 2 3
-  expect_upgraded
-  expect_identities
-  roll_back_and_forth "$second" 2
+expect_data_opens
+for release in "3eb15a3 $second" "77c0248 $third" "ef9bbf2 $fourth" "72a09da2 $fifth"; do
+  for engine in memory disk; do
+    begin "from-${release%% *}-$engine" "${release#* }" --storage-engine="$engine" --bcrypt-cost=4
+    enable_auth
+    expect_data_opens
+  done
 done
 
 # Opens a ZooKeeper session, and prints the size of the response in brackets, which no address in an error message has.
@@ -211,7 +195,7 @@ connect_zookeeper() { # PORT
   echo "[$(head -c 40 <&"$socket" | wc -c)]"
 }
 
-# A cluster with ZooKeeper data must refuse a downgrade, because the released daemons would skip ZooKeeper commands.
+# Release 0.1.0 must refuse a directory with ZooKeeper data, because it would skip ZooKeeper's commands.
 begin with-znodes "$current"
 take_port
 zookeeper_port="$port"
@@ -219,7 +203,6 @@ stop_member 1
 start_member 1 --zookeeper-client-address="$cluster_host" --zookeeper-client-port="$zookeeper_port"
 await 'a ZooKeeper client connects' '[40]' connect_zookeeper "$zookeeper_port"
 write_and_verify 'with znodes'
-expect 'a downgrade is refused' 'holds ZooKeeper data' downgrade '{"action":"ENABLE","version":"2"}'
 for release in "$first" "$second"; do
   replace 3 "$release"
   await 'a release refuses a directory with znodes' "key 'cluster_id' not found" log_of 3
@@ -236,8 +219,8 @@ enable_auth
 expect 'an authenticated write' OK ctl 1 put key1 new
 # The read is linearizable, so m3 has reached that write before it is replaced.
 await 'm3 has skipped it' 'before the upgrade' etcdctl --endpoints="${client_url[3]}" get key1
-for number in 3 1 2; do replace "$number" "$current"; done
+upgrade_at_once
 await 'the diverged member is named' 'memberID:3 alarm:CORRUPT' ctl 1 alarm list
 await 'and serves nothing' 'corrupt cluster' etcdctl --endpoints="${client_url[3]}" get key1 --consistency=s
-await 'the log says why' "the members' states differ" cat "$cluster_folder"/m?.log
+await 'the log says why' "the members' states differ" all_logs
 echo PASS

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# ./run upgrade: builds the daemon of each released commit, and tests rolling upgrades from it and rollbacks to it.
+# ./run upgrade: builds the daemon of each released commit, and runs rolling_upgrade.sh with them.
 #
-#   upgrade.sh [--last]       --last tests only the last release
+#   upgrade.sh [--last]       --last tests only the rolling upgrade from release 0.4.0, and the rollback to it
 #
 # LOCKSTEPD names the current daemon. The released daemons are kept in LOCKSTEP_RELEASES, as COMMIT/lockstepd.
 set -euo pipefail
