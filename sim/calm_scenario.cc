@@ -13,7 +13,7 @@ constexpr uint64_t kSeedsPerCalmRun = 3;
 
 // Every kind is equally likely, however many opportunities it has in other runs.
 void DrawDisturbances(Choices& choices, Scenario& scenario) {
-  std::vector<Fault> kinds = FaultsOf(scenario.stack());
+  std::vector<Fault> kinds = FaultsOf(scenario.stack);
   // These two last for a whole run.
   std::erase(kinds, Fault::kClockDrift);
   std::erase(kinds, Fault::kCarelessOperator);
@@ -22,7 +22,7 @@ void DrawDisturbances(Choices& choices, Scenario& scenario) {
   for (size_t i = 0; i < count; ++i) {
     const Fault kind = kinds[choices.Below(kinds.size())];
     scenario.disturbances[i] = static_cast<uint32_t>(kind) + 1;
-    const Disturbance disturbance{.kind = kind, .trigger = TriggerOf(kind, scenario.stack())};
+    const Disturbance disturbance{.kind = kind, .trigger = TriggerOf(kind, scenario.stack)};
     for (const Fault fault : kinds) {
       if (disturbance.Includes(fault)) scenario.fault_ppm[fault] = RowOf(fault).rate_max;
     }
@@ -40,10 +40,10 @@ bool HasSilence(const Scenario& scenario) {
 
 void DrawCalmTiming(Choices& choices, Scenario& scenario) {
   // The manual states its times for the server's default timeout, but a run with a shorter one costs less.
-  if (scenario.member_stack) {
+  if (scenario.stack == Stack::kMember) {
     scenario.election_timeout_micros = choices.Below(4) == 0 || HasSilence(scenario) ? 1'000'000 : 250'000;
   }
-  if (scenario.services) scenario.election_timeout_micros = 250'000;
+  if (scenario.stack == Stack::kService) scenario.election_timeout_micros = 250'000;
   const int64_t timeout = scenario.election_timeout_micros;
   scenario.heartbeat_micros = timeout / 5;
   scenario.network_delay_min_micros = timeout / 1000;
@@ -51,16 +51,16 @@ void DrawCalmTiming(Choices& choices, Scenario& scenario) {
   scenario.clock_drift_ppm_max = 0;
   scenario.clock_error_max_micros = std::min(scenario.clock_error_max_micros, timeout / 100);
   scenario.fault_duration_max_micros = 2 * timeout;
-  scenario.think_time_max_micros = timeout * (scenario.member_stack ? 4 : 1);
+  scenario.think_time_max_micros = timeout * (scenario.stack == Stack::kMember ? 4 : 1);
   scenario.calm_timeouts = 0;
   // Clients outlast any disturbance, either by their timeout or by trying other servers.
-  const bool tries_others = scenario.stack() <= Stack::kFull && !scenario.by_client;
-  scenario.request_timeout_micros = timeout * (tries_others || scenario.adapter_stack ? 2 : 24);
+  const bool tries_others = scenario.stack <= Stack::kFull && !scenario.by_client;
+  scenario.request_timeout_micros = timeout * (tries_others || scenario.stack == Stack::kAdapter ? 2 : 24);
   scenario.attempts_max = 1000;
   // The last phase awaits the end of sessions, whose timeouts are multiples of this one.
-  if (scenario.member_stack) scenario.liveness_bound_micros = 240 * timeout;
+  if (scenario.stack == Stack::kMember) scenario.liveness_bound_micros = 240 * timeout;
   // The last phase awaits every call, and a client waits for a lock for six of its timeouts.
-  if (scenario.services) scenario.liveness_bound_micros += 6 * scenario.request_timeout_micros;
+  if (scenario.stack == Stack::kService) scenario.liveness_bound_micros += 6 * scenario.request_timeout_micros;
 }
 
 }  // namespace
@@ -91,13 +91,13 @@ void MaybeMakeCalm(const SwarmOptions& options, Scenario& scenario) {
       choices.Below(kSeedsPerCalmRun) != 0)
     return;
   DrawDisturbances(choices, scenario);
-  if (scenario.application_stack) return;
+  if (scenario.stack == Stack::kApplication) return;
   scenario.servers = scenario.founders = options.servers.value_or(choices.Below(4) == 0 ? 4 + choices.Below(2) : 3);
   scenario.founding_learners = 0;
   scenario.clients = std::clamp(scenario.clients, 3U, 4U);
-  if (scenario.services) scenario.clients_per_caller = 0;
+  if (scenario.stack == Stack::kService) scenario.clients_per_caller = 0;
   DrawCalmTiming(choices, scenario);
-  if (scenario.adapter_stack) return;
+  if (scenario.stack == Stack::kAdapter) return;
   UseDefaultLimits(scenario);
   // A member that is away for long needs a snapshot, and one that is not does not.
   scenario.options.snapshot_interval_entries = choices.Below(2) * 20;

@@ -106,7 +106,7 @@ class Campaign {
   // Runs a sample of the seeds again, and reports in `result` if that run differs. An application is
   // likelier to differ, so its sample also has the first seed and every failure.
   void CheckDeterminism(const Scenario& scenario, uint64_t seed, RunResult& result) const {
-    const bool is_application = scenario.application_stack;
+    const bool is_application = scenario.stack == Stack::kApplication;
     const bool is_sampled = seed % options_.twice_every == 0 || (is_application && seed == options_.start_seed);
     if (result.violation.has_value() ? !is_application || result.violation->property == "CallsReturnProp" : !is_sampled)
       return;

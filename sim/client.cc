@@ -46,7 +46,7 @@ void Clients::Probe(uint32_t number, uint32_t server, std::function<void(Answer)
   clients_[number].probed = std::move(done);
   Open(number, number % 2 == 0 ? Conversation::Wish::kWrite : Conversation::Wish::kRead);
   // The host of a bare core drops a read whose lease runs out before the lookup, and a probe must not fail.
-  if (!world_.scenario.full_stack) clients_[number].asked.lease = false;
+  if (!world_.scenario.has_whole_nodes()) clients_[number].asked.lease = false;
   Try(number, server);
 }
 

@@ -90,7 +90,7 @@ class Clients : public Workload {
   void TryAgain(uint32_t number);
   // Whether what it asks now is a session.
   bool OpensSession(const Client& client) const {
-    return world_.scenario.full_stack && !client.asked.reads && client.session == 0;
+    return world_.scenario.has_whole_nodes() && !client.asked.reads && client.session == 0;
   }
 
   World& world_;

@@ -61,7 +61,7 @@ void Nemesis::ApplyCuts() {
     whole_at = std::max(whole_at, cut.until);
   }
   // TCP outlasts a cut that nothing else makes worse.
-  const bool holds_all = world_.scenario.has_disturbances() && world_.scenario.full_stack;
+  const bool holds_all = world_.scenario.has_disturbances() && world_.scenario.has_whole_nodes();
   wires_.Cut(links, holds_all ? 1'000'000 : 100'000, whole_at);
 }
 

@@ -6,7 +6,7 @@
 namespace lockstep::sim {
 
 RunResult RunWithDiskEngine(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
-  if (scenario.stack() != Stack::kService) return RunWithTables(scenario, choices, observer, checks);
+  if (scenario.stack != Stack::kService) return RunWithTables(scenario, choices, observer, checks);
   if (!scenario.disk_engine) return Run(scenario, choices, observer, checks);
   return RunDurableNodes(MakeDiskServiceApplication, scenario, choices, observer, checks);
 }

@@ -71,7 +71,7 @@ void FailPromise(World& world, const char* property, uint32_t server, std::strin
                     " ms, for ", last.micros / 1000, " ms");
   }
   // An adapter's author knows, and may waive, one property of progress.
-  world.Fail(world.scenario.adapter_stack ? "Liveness" : property, {server, 0}, evidence + ")");
+  world.Fail(world.scenario.stack == Stack::kAdapter ? "Liveness" : property, {server, 0}, evidence + ")");
 }
 
 }  // namespace lockstep::sim

@@ -160,11 +160,11 @@ void Disturbances::CheckForecasts() {
 void Disturbances::DrawDuration() {
   Choices& choices = world_.choices;
   disturbance_.burst_micros = timeout_micros_ * 3 / 5;
-  if (world_.scenario.application_stack) {
+  if (world_.scenario.stack == sim::Stack::kApplication) {
     disturbance_.micros = choices.Between(1, 1 + 2 * world_.scenario.fault_duration_max_micros);
     return;
   }
-  if (disturbance_.kind == Fault::kDelay && world_.scenario.full_stack && choices.Below(3) == 2) {
+  if (disturbance_.kind == Fault::kDelay && world_.scenario.has_whole_nodes() && choices.Below(3) == 2) {
     disturbance_.burst_micros = timeout_micros_ * 7 / 5;
     disturbance_.micros = (kBurstsToAdapt + kBurstsOnceAdapted) * disturbance_.burst_micros;
     return;
@@ -191,7 +191,7 @@ void Disturbances::Disturb(Fault kind) {
   if (is_over()) return;
   watched_ = Survey();
   disturbance_.kind = kind;
-  disturbance_.trigger = TriggerOf(kind, world_.scenario.stack());
+  disturbance_.trigger = TriggerOf(kind, world_.scenario.stack);
   disturbance_.begin_micros = world_.now;
   DrawDuration();
   disturbance_.is_mixed = false;
@@ -355,7 +355,7 @@ void Disturbances::AwaitRecovery() {
   while (!is_over()) {
     std::string lag = FindLag();
     // Clients make no calls if an operator has left them only idle groups.
-    const bool has_calls = calls.operations_invoked != ended && !world_.scenario.application_stack;
+    const bool has_calls = calls.operations_invoked != ended && world_.scenario.stack != sim::Stack::kApplication;
     if (lag.empty() && has_calls && calls.operations_ok == served) lag = "no call succeeds";
     if (lag.empty() && stack_.find_imbalance != nullptr) {
       // The cluster has recovered in time. The transfers that follow have the bound of liveness.
@@ -368,7 +368,7 @@ void Disturbances::AwaitRecovery() {
     if (has_given_up_ && (stack_.has_lost_quorum == nullptr || !stack_.has_lost_quorum()))
       FailPromise(world_, property, 0, absl::StrCat("after ", (world_.now - start) / 1000, " ms of quiet, ", lag));
   }
-  if (!has_struck || !world_.scenario.full_stack) return;
+  if (!has_struck || !world_.scenario.has_whole_nodes()) return;
   // A member's timeout is 3/2 of the worst silence, but the first one counts for no more than a timeout. After a cut
   // that outlasts the connections, their last bytes arrive, and a second silence follows until there are new ones.
   int64_t& timeout = disturbance_.timeout_micros_max;

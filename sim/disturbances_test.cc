@@ -123,7 +123,7 @@ class ForecastTest : public testing::Test {
   }
 
   static constexpr int64_t kSecond = 1'000'000;
-  const Scenario scenario_{.full_stack = true,
+  const Scenario scenario_{.stack = Stack::kFull,
                            .election_timeout_micros = kSecond,
                            .network_delay_max_micros = 0,
                            .disk_delay_max_micros = 0};

@@ -70,9 +70,9 @@ Forecast PredictFailover(const Scenario& scenario, const Disturbance& disturbanc
   const int64_t timeout = disturbance.timeout_micros_max;
   const Harm harm = HarmOf(*disturbance.kind);
   // A process with many groups stops without a handover.
-  if (harm == Harm::kStop && !scenario.multi_stack) return within(ElectionMicros(scenario), "graceful stop");
+  if (harm == Harm::kStop && scenario.stack != Stack::kMulti) return within(ElectionMicros(scenario), "graceful stop");
   const bool may_hurry = !lineup.has_lease || !HasObserver(scenario, lineup.leader);
-  if (harm >= Harm::kCrash && scenario.full_stack && may_hurry)
+  if (harm >= Harm::kCrash && scenario.has_whole_nodes() && may_hurry)
     return within(scenario.election_timeout_micros * 2 / 5, "crashed leader");
   // A leader notices a stalled disk or missing answers at its second quorum check.
   if (harm == Harm::kStall) return within(4 * timeout, "stalled leader");
@@ -81,7 +81,7 @@ Forecast PredictFailover(const Scenario& scenario, const Disturbance& disturbanc
   forecast.has_deaf_rival = harm == Harm::kCut && is_heard;
   // The heartbeats that a cut has held back begin the timers again, even if their sender has stepped down. So do those
   // of a bare core that wakes up, whose host runs an overdue quorum check before any answer can have come.
-  const bool holds_heartbeats = harm == Harm::kCut || (harm == Harm::kPause && !scenario.full_stack);
+  const bool holds_heartbeats = harm == Harm::kCut || (harm == Harm::kPause && !scenario.has_whole_nodes());
   if (holds_heartbeats && disturbance.micros < forecast.failover_micros) forecast.failover_micros += disturbance.micros;
   return forecast;
 }
@@ -103,7 +103,7 @@ Forecast Predict(const Scenario& scenario, const Disturbance& disturbance, LinkS
     return {.outcome = kFailover, .failover_micros = 2 * ElectionMicros(scenario), .survivors = lineup.running};
   }
   if (harm == Harm::kBursts) {
-    if (!scenario.full_stack || disturbance.burst_micros >= scenario.election_timeout_micros) return {};
+    if (!scenario.has_whole_nodes() || disturbance.burst_micros >= scenario.election_timeout_micros) return {};
     return {.outcome = kRiddenOut, .delayed = lineup.running, .witness = "bursts"};
   }
   const bool is_short = harm < Harm::kCrash && disturbance.micros < scenario.election_timeout_micros;

@@ -312,7 +312,7 @@ std::string Simulation::Unsettled() const {
     return std::to_string(node.open_requests()) + " requests at node " + ToString(node.id()) + " have no outcome";
   }
   // After a failed transfer, a whole node owes another one, because it gets no lease in this term.
-  const Server* leader = world_.scenario.full_stack ? Leader() : nullptr;
+  const Server* leader = world_.scenario.has_whole_nodes() ? Leader() : nullptr;
   if (leader != nullptr && leader->state().options.lease_micros > 0 && leader->state().leading.lease_revoked) {
     for (const NodeId voter : leader->state().configuration().voters) {
       if (voter != leader->id() && Has(healthy_, voter.number)) return "the leader stays without a lease";
@@ -360,7 +360,7 @@ std::string Simulation::Disagreement() const {
     const State& state = node.state();
     if (!MustFollow(*leader, node)) continue;
     // Raft does not require a new leader to append an entry, and without one the logs' ends may differ for ever.
-    if (world_.scenario.adapter_stack) {
+    if (world_.scenario.stack == Stack::kAdapter) {
       if (node.applied() >= leader->applied()) continue;
       return "node " + ToString(node.id()) + " has applied the commands up to index " + std::to_string(node.applied()) +
              ", and the leader those up to " + std::to_string(leader->applied());

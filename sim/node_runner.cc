@@ -18,13 +18,13 @@ RunResult RunNodes(const ApplicationMaker& make, const Scenario& scenario, Choic
 }
 
 RunResult RunCoreOrFull(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
-  if (scenario.stack() == Stack::kFull) {
+  if (scenario.stack == Stack::kFull) {
     const auto make = [](World& world) {
       return MakeMapApplication(world.commands, world.scenario.session_ttl_millis);
     };
     return RunNodes(make, scenario, choices, observer, checks);
   }
-  if (scenario.stack() != Stack::kCore) return RefuseStack(scenario.stack());
+  if (scenario.stack != Stack::kCore) return RefuseStack(scenario.stack);
   World world(scenario, choices, observer, checks);
   const std::unique_ptr<Cluster> cluster = MakeCoreCluster(world);
   return Simulation(world, *cluster).Run();

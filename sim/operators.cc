@@ -27,7 +27,7 @@ void Nemesis::Operators() {
     if (node != nullptr) Transfer(*node);
   }
   // A lost identity is replaced sooner or later, or the cluster would shrink for ever.
-  const bool may_be_lost = world_.scenario.fault_ppm[Fault::kWipe] != 0 || world_.scenario.full_stack;
+  const bool may_be_lost = world_.scenario.fault_ppm[Fault::kWipe] != 0 || world_.scenario.has_whole_nodes();
   if (!may_be_lost || world_.choices.Below(4) != 0) return;
   Server* leader = AnyLeader();
   if (leader == nullptr) return;

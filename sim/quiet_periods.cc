@@ -27,9 +27,9 @@ void Simulation::RunDisturbances() {
       .tend = [this] { return Tend(); },
       .has_lost_quorum = [this] { return HasLostQuorum(); },
       .hand_over = [this](uint64_t, uint32_t leader) { servers_[leader - 1].Operate(input::TransferLeadership{}); },
-      .has_forecasts = !world_.scenario.adapter_stack};
+      .has_forecasts = world_.scenario.stack != Stack::kAdapter};
   // The simulator applies an adapter's commands itself, and compares each of them.
-  if (!world_.scenario.adapter_stack)
+  if (world_.scenario.stack != Stack::kAdapter)
     stack.hash = [this](uint32_t server) { return servers_[server - 1].machine_hash(); };
   Disturbances(world_, wires_, std::move(stack)).Run();
 }

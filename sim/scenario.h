@@ -17,18 +17,8 @@ inline constexpr uint32_t kScenarioRevision = 1;
 
 struct Scenario {
   uint64_t seed = 1;
-  bool full_stack = false;  // Servers are whole nodes (Stack::kFull), not bare cores.
-  bool services = false;    // These have the key-value store's services on them (Stack::kService).
-  bool by_client = false;   // Of whole nodes: operations go by the client that is shipped.
-
-  // Servers run the whole key-value server (Stack::kMember).
-  bool member_stack = false;
-  // Servers host many groups (Stack::kMulti).
-  bool multi_stack = false;
-  // A user's processes run beside the servers (Stack::kApplication).
-  bool application_stack = false;
-  // Servers are child processes (Stack::kAdapter).
-  bool adapter_stack = false;
+  Stack stack = Stack::kCore;
+  bool by_client = false;  // Of whole nodes: operations go by the client that is shipped.
 
   // If true, operators of whole nodes use AddMember, Promote and Remove, and nodes are given only founders' addresses.
   bool by_members = false;
@@ -133,15 +123,8 @@ struct Scenario {
   std::array<uint32_t, 3> disturbances{};
 
   bool has_disturbances() const { return (disturbances[0] | disturbances[1] | disturbances[2]) != 0; }
-
-  Stack stack() const {
-    if (adapter_stack) return Stack::kAdapter;
-    if (application_stack) return Stack::kApplication;
-    if (member_stack) return Stack::kMember;
-    if (multi_stack) return Stack::kMulti;
-    if (services) return Stack::kService;
-    return full_stack ? Stack::kFull : Stack::kCore;
-  }
+  // Returns true if the servers run Lockstep's driver, with its files and connections.
+  bool has_whole_nodes() const { return stack != Stack::kCore && stack != Stack::kAdapter; }
   // Returns the time of one sync and one round trip at the steady speeds.
   int64_t round_micros() const { return steady_sync_micros + 2 * steady_link_micros; }
   // Returns the unit of all bounds on progress, which is the election timeout on fast hardware.
@@ -150,15 +133,10 @@ struct Scenario {
 };
 
 // Calls visit(name, field) for every number above, in a fixed order, for reading and writing scenarios:
-// names are stable, field is a reference to an integer or bool. A fault has its own name.
+// names are stable, field is a reference to an integer or bool. A fault has its own name. The stack is left out.
 template <typename ScenarioT, typename Visitor>
 void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("seed", s.seed);
-  visit("full_stack", s.full_stack);
-  visit("services", s.services);
-  visit("member_stack", s.member_stack);
-  visit("multi_stack", s.multi_stack);
-  visit("application_stack", s.application_stack);
   visit("by_client", s.by_client);
   visit("by_members", s.by_members);
   visit("clients_per_caller", s.clients_per_caller);
@@ -232,7 +210,6 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("rare_operation", s.rare_operation);
   visit("rare_fault", s.rare_fault);
   for (const FaultRow& row : FaultTable()) visit(row.name, s.fault_ppm[row.fault]);
-  visit("adapter_stack", s.adapter_stack);
   visit("revision", s.revision);
   visit("disturbance_1", s.disturbances[0]);
   visit("disturbance_2", s.disturbances[1]);

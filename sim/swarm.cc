@@ -47,7 +47,7 @@ std::vector<Fault> FaultGroup(Stack stack, bool of_embedders) {
 }
 
 void DrawFaults(Choices& choices, Scenario& scenario) {
-  const std::vector<Fault> faults = FaultGroup(scenario.stack(), /*of_embedders=*/false);
+  const std::vector<Fault> faults = FaultGroup(scenario.stack, /*of_embedders=*/false);
   const uint64_t kind = choices.Below(20);
   if (kind == 0) return;  // No fault at all: what fails then fails always.
   if (kind <= 9) {
@@ -158,7 +158,7 @@ void DrawLeases(Choices& choices, const SwarmOptions& options, Scenario& scenari
   scenario.lease_read_ppm = 600'000;
   // A lease is put to the test where its leader stands still or is cut off, and what confirms it comes late.
   std::vector<Fault> tests = {Fault::kPause, Fault::kIsolateLeader, Fault::kDelay};
-  if (scenario.full_stack) tests.push_back(Fault::kPauseWithin);
+  if (scenario.has_whole_nodes()) tests.push_back(Fault::kPauseWithin);
   MaybeAdd(choices, options, tests, scenario);
 }
 
@@ -281,9 +281,9 @@ void DrawSharedConnections(Choices& choices, Scenario& scenario) {
 
 // RocksDB is for a third of the service stack's runs, and for half of the full stack's runs with states on disk.
 void DrawDiskEngine(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
-  if (scenario.stack() == Stack::kService) {
+  if (scenario.stack == Stack::kService) {
     scenario.disk_engine = choices.Below(3) == 0 || options.disk_engine;
-  } else if (scenario.stack() == Stack::kFull) {
+  } else if (scenario.stack == Stack::kFull) {
     scenario.disk_engine = (scenario.durable_every != 0 && choices.Below(2) == 0) || options.disk_engine;
   }
   if (!scenario.disk_engine) return;
@@ -295,7 +295,7 @@ void DrawDiskEngine(Choices& choices, const SwarmOptions& options, Scenario& sce
 
 void DropUnknownFaults(Scenario& scenario) {
   for (const FaultRow& row : FaultTable()) {
-    if (!row.known(scenario.stack())) scenario.fault_ppm[row.fault] = 0;
+    if (!row.known(scenario.stack)) scenario.fault_ppm[row.fault] = 0;
   }
 }
 
@@ -450,14 +450,14 @@ uint32_t DrawSlowServers(Choices& choices, const Scenario& scenario) {
 // so its hardware stays fast.
 void DrawSteadySpeeds(Choices& choices, Scenario& scenario) {
   const int64_t election = scenario.election_timeout_micros;
-  const int64_t default_election = scenario.multi_stack ? 1'000'000 : 250'000;
+  const int64_t default_election = scenario.stack == Stack::kMulti ? 1'000'000 : 250'000;
   const auto scaled = [&](int64_t micros) { return micros * std::min(election, default_election) / default_election; };
   const uint64_t kind = choices.Below(3);
-  if (scenario.full_stack && kind != 0) {
+  if (scenario.has_whole_nodes() && kind != 0) {
     scenario.steady_sync_micros = DrawSlowness(choices, scaled(3'000'000));
     scenario.steady_slow_disks = DrawSlowServers(choices, scenario);
   }
-  if (scenario.full_stack && kind != 1) {
+  if (scenario.has_whole_nodes() && kind != 1) {
     scenario.steady_link_micros = DrawSlowness(choices, scaled(600'000)) / 2;
     scenario.steady_far_servers = DrawSlowServers(choices, scenario);
   }
@@ -478,8 +478,8 @@ void DrawSteadyLoad(Choices& choices, Scenario& scenario) {
   UseDefaultLimits(scenario);
   scenario.options.snapshot_interval_entries *= 10;
   // Only a large segment shows whether someone waits for a number of syncs that depends on its size.
-  const bool is_large = scenario.member_stack && choices.Below(8) == 0;
-  if (scenario.full_stack) scenario.segment_bytes = is_large ? 8 << 20 : 64 << 10;
+  const bool is_large = scenario.stack == Stack::kMember && choices.Below(8) == 0;
+  if (scenario.has_whole_nodes()) scenario.segment_bytes = is_large ? 8 << 20 : 64 << 10;
   DrawSteadySpeeds(choices, scenario);
 }
 
@@ -498,12 +498,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   Scenario scenario;
   scenario.seed = seed;
   scenario.revision = options.revision;
-  scenario.adapter_stack = options.stack == Stack::kAdapter;
-  scenario.full_stack = options.stack != Stack::kCore && !scenario.adapter_stack;
-  scenario.services = options.stack == Stack::kService;
-  scenario.member_stack = options.stack == Stack::kMember;
-  scenario.multi_stack = options.stack == Stack::kMulti;
-  scenario.application_stack = options.stack == Stack::kApplication;
+  scenario.stack = options.stack;
   DrawCluster(choices, options, scenario);
   DrawTiming(choices, scenario);
   DrawLimits(choices, scenario);
@@ -517,36 +512,36 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
       if (wanted && ppm == 0) ppm = DrawRate(choices, fault);
     }
   }
-  if (scenario.adapter_stack) {
+  if (scenario.stack == Stack::kAdapter) {
     DrawAdapter(choices, options, scenario);
     MaybeMakeCalm(options, scenario);
     return scenario;
   }
   DrawLaggards(choices, options, scenario);
   DrawLeases(choices, options, scenario);
-  if (scenario.full_stack) DrawHost(choices, scenario);
-  if (scenario.services) DrawServices(choices, scenario);
-  if (scenario.member_stack) DrawMembers(choices, options, scenario);
-  if (scenario.multi_stack) DrawGroups(choices, options, scenario);
-  scenario.by_client = scenario.stack() == Stack::kFull && choices.Below(3) == 0;
-  if (scenario.stack() == Stack::kFull && choices.Below(3) == 0) {
+  if (scenario.has_whole_nodes()) DrawHost(choices, scenario);
+  if (scenario.stack == Stack::kService) DrawServices(choices, scenario);
+  if (scenario.stack == Stack::kMember) DrawMembers(choices, options, scenario);
+  if (scenario.stack == Stack::kMulti) DrawGroups(choices, options, scenario);
+  scenario.by_client = scenario.stack == Stack::kFull && choices.Below(3) == 0;
+  if (scenario.stack == Stack::kFull && choices.Below(3) == 0) {
     scenario.durable_every = static_cast<uint32_t>(choices.Between(1, 3));
   }
   if (scenario.by_client) DrawCallers(choices, scenario);
-  scenario.by_members = scenario.stack() == Stack::kFull && choices.Below(3) == 0;
+  scenario.by_members = scenario.stack == Stack::kFull && choices.Below(3) == 0;
   if (scenario.by_members) MaybeAdd(choices, options, {Fault::kMembership}, scenario);
-  if (scenario.services && choices.Below(6) == 0) DrawSharedConnections(choices, scenario);
+  if (scenario.stack == Stack::kService && choices.Below(6) == 0) DrawSharedConnections(choices, scenario);
   DrawDiskEngine(choices, options, scenario);
-  if (scenario.application_stack) DrawApplication(choices, options, scenario);
+  if (scenario.stack == Stack::kApplication) DrawApplication(choices, options, scenario);
   DrawEmbedderFaults(choices, options, scenario);
-  const bool has_services = scenario.services || scenario.member_stack;
-  if (scenario.services && !options.faults.has_value() && choices.Below(4) == 0) {
+  const bool has_services = scenario.stack == Stack::kService || scenario.stack == Stack::kMember;
+  if (scenario.stack == Stack::kService && !options.faults.has_value() && choices.Below(4) == 0) {
     DrawCrowd(choices, options, scenario);
   } else if (has_services && scenario.servers >= 3 && choices.Below(5) == 0) {
     DrawFrequentSnapshots(choices, options, scenario);
-  } else if (!scenario.application_stack && !options.faults.has_value() && choices.Below(10) == 9) {
+  } else if (scenario.stack != Stack::kApplication && !options.faults.has_value() && choices.Below(10) == 9) {
     DrawSteadyLoad(choices, scenario);
-  } else if (scenario.stack() == Stack::kFull && scenario.servers >= 3 && !options.faults.has_value() &&
+  } else if (scenario.stack == Stack::kFull && scenario.servers >= 3 && !options.faults.has_value() &&
              choices.Below(16) == 15) {
     DrawInterruptedSnapshots(choices, options, scenario);
   }

@@ -51,7 +51,7 @@ TEST(SwarmTest, EachStackHasItsOwnFaults) {
     FaultArray<int> with;
     for (uint64_t seed = 1; seed <= 1'000; ++seed) {
       const Scenario scenario = DrawScenario(seed, {.stack = stack, .servers = {}, .faults = {}});
-      EXPECT_EQ(scenario.stack(), stack);
+      EXPECT_EQ(scenario.stack, stack);
       for (const FaultRow& row : FaultTable()) with[row.fault] += scenario.fault_ppm[row.fault] != 0 ? 1 : 0;
     }
     for (const FaultRow& row : FaultTable()) EXPECT_EQ(with[row.fault] > 100, row.known(stack)) << row.name;

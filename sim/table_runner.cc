@@ -14,7 +14,7 @@ RunResult RunDurableNodes(const ApplicationMaker& make, Scenario scenario, Choic
 }
 
 RunResult RunWithTables(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
-  if (!scenario.disk_engine || scenario.stack() != Stack::kFull)
+  if (!scenario.disk_engine || scenario.stack != Stack::kFull)
     return RunCoreOrFull(scenario, choices, observer, checks);
   const auto make = [](World& world) {
     return MakeMapApplication(world.commands, world.scenario.session_ttl_millis, OpenTableMap);

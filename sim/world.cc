@@ -27,7 +27,7 @@ bool World::StrikesInDisturbance(Fault fault, uint32_t ppm) {
 }
 
 int64_t World::FaultMicros(int64_t drawn_micros) const {
-  if (!disturbance.kind.has_value() || scenario.application_stack) return drawn_micros;
+  if (!disturbance.kind.has_value() || scenario.stack == Stack::kApplication) return drawn_micros;
   return std::max<int64_t>(1, disturbance.begin_micros + disturbance.micros - now);
 }
 

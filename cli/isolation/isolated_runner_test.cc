@@ -62,7 +62,7 @@ TEST(IsolatedRunnerTest, ACrashOutsideUserCodeKeepsItsDraws) {
   };
   sim::Choices choices = sim::Choices::Replay({7, 8, 9, 10});
   choices.Record();
-  const sim::RunResult result = Isolated(crashes, {})({.full_stack = true}, choices, nullptr, {});
+  const sim::RunResult result = Isolated(crashes, {})({.stack = sim::Stack::kFull}, choices, nullptr, {});
   ASSERT_TRUE(result.violation.has_value());
   EXPECT_EQ(result.violation->property, "NoCrashProp");
   EXPECT_TRUE(result.violation->evidence.starts_with("the run crashed with SIGABRT")) << result.violation->evidence;

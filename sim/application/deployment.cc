@@ -352,8 +352,8 @@ Runner RunnerOf(KvApplication application) {
   };
   return [own = app::WithRepeatableHeap(simulate)](const Scenario& scenario, Choices& choices, Observer* observer,
                                                    const Checks& checks) {
-    return scenario.application_stack ? own(scenario, choices, observer, checks)
-                                      : Run(scenario, choices, observer, checks);
+    return scenario.stack == Stack::kApplication ? own(scenario, choices, observer, checks)
+                                                 : Run(scenario, choices, observer, checks);
   };
 }
 

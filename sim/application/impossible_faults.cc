@@ -18,7 +18,7 @@ std::vector<Fault> ImpossibleFaults(bool has_store, bool has_operator) {
 
 void ReplaceDisturbances(const std::vector<Fault>& impossible, Scenario& scenario) {
   const auto is_impossible = [&impossible](Fault fault) { return std::ranges::contains(impossible, fault); };
-  std::vector<Fault> kinds = FaultsOf(scenario.stack());
+  std::vector<Fault> kinds = FaultsOf(scenario.stack);
   // The drift of a clock lasts for a whole run.
   std::erase_if(kinds, [&](Fault fault) { return is_impossible(fault) || fault == Fault::kClockDrift; });
   Choices choices = Choices::Seeded(~scenario.seed);
@@ -29,7 +29,7 @@ void ReplaceDisturbances(const std::vector<Fault>& impossible, Scenario& scenari
     if (const auto drawn = static_cast<Fault>(number - 1); !is_impossible(drawn) || scenario.fault_ppm[drawn] == 0)
       continue;
     number = static_cast<uint32_t>(kind) + 1;
-    const Disturbance disturbance{.kind = kind, .trigger = TriggerOf(kind, scenario.stack())};
+    const Disturbance disturbance{.kind = kind, .trigger = TriggerOf(kind, scenario.stack)};
     for (const Fault fault : kinds) {
       if (disturbance.Includes(fault)) scenario.fault_ppm[fault] = RowOf(fault).rate_max;
     }

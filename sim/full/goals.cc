@@ -5,7 +5,7 @@
 namespace lockstep::sim {
 
 void Reach(World& world, NodeGoal goal) {
-  if (world.scenario.stack() != Stack::kFull) return;
+  if (world.scenario.stack != Stack::kFull) return;
   world.counters.service.resize(kNodeGoalNames.size());
   ++world.counters.service[static_cast<size_t>(goal)];
 }

@@ -27,13 +27,13 @@ void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
     options.derives_lease = true;
   }
   // False evidence of a crash puts a derived lease to the test. Only runs with lease reads have drifting clocks.
-  if (wires_.has_firewalls() && scenario.stack() == Stack::kFull && !scenario.suspends_lease_holders) {
+  if (wires_.has_firewalls() && scenario.stack == Stack::kFull && !scenario.suspends_lease_holders) {
     options.derives_lease = true;
   }
   options.driver.reports_leading = HasObserver(scenario, number_);
   // Leases must stay safe while an operator raises and lowers the timeout, one restart at a time.
   const bool has_lease = options.derives_lease || scenario.options.lease_micros != 0;
-  const bool mixes_timeouts = VariesSettings(scenario) && has_lease && scenario.stack() == Stack::kFull &&
+  const bool mixes_timeouts = VariesSettings(scenario) && has_lease && scenario.stack == Stack::kFull &&
                               !scenario.by_members && scenario.seed % 2 == 0;
   if (mixes_timeouts && (number_ + life_ / 2) % 2 == 0) options.driver.election_timeout_micros *= 3;
   if (scenario.fault_ppm[Fault::kDivergence] != 0) {

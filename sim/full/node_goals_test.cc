@@ -26,7 +26,8 @@ TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     Scenario scenario;
     scenario.seed = seed;
-    scenario.full_stack = scenario.by_members = true;
+    scenario.stack = Stack::kFull;
+    scenario.by_members = true;
     scenario.by_client = seed % 4 != 0;
     scenario.servers = 5;
     scenario.clients = scenario.keys = scenario.clients_per_caller = 6;
@@ -65,7 +66,7 @@ std::string ViolationsOfSuspends(int64_t lease_micros, bool suspends_lease_holde
   for (uint64_t seed = 1; seed <= 24; ++seed) {
     Scenario scenario;
     scenario.seed = seed;
-    scenario.full_stack = true;
+    scenario.stack = Stack::kFull;
     scenario.safety_micros = 3'000'000;
     scenario.options.lease_micros = lease_micros;
     scenario.lease_read_ppm = 600'000;

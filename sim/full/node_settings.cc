@@ -67,7 +67,7 @@ void DrawSettings(const World& world, runtime::GroupOptions& options) {
   draws.Declare("hello_timeout_micros", &Of::hello_timeout_micros);
   draws.Declare("member_poll_micros", &Of::member_poll_micros);
   // This limit also caps the commands, and those of a user's state machine may have any size.
-  if (world.scenario.services) draws.Draw("send_bytes_max", &Of::send_bytes_max, {4 << 10});
+  if (world.scenario.stack == Stack::kService) draws.Draw("send_bytes_max", &Of::send_bytes_max, {4 << 10});
   DrawSettings(world, options.driver);
 }
 

@@ -23,7 +23,7 @@ std::string Text(const RunResult& result) {
 
 Scenario Quiet(uint64_t seed) {
   Scenario scenario;
-  scenario.full_stack = true;
+  scenario.stack = Stack::kFull;
   scenario.seed = seed;
   scenario.safety_micros = 1'000'000;
   return scenario;

@@ -6,7 +6,7 @@
 
 namespace lockstep::sim::member {
 
-// Requires: scenario.stack() is Stack::kMember.
+// Requires: scenario.stack is Stack::kMember.
 RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer = nullptr, const Checks& checks = {});
 
 }  // namespace lockstep::sim::member

@@ -7,7 +7,7 @@
 
 namespace lockstep::sim::multi {
 
-// Requires: scenario.stack() is Stack::kMulti.
+// Requires: scenario.stack is Stack::kMulti.
 RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer = nullptr, const Checks& checks = {});
 
 }  // namespace lockstep::sim::multi

@@ -125,7 +125,7 @@ int64_t SimulatedProcess::DelayMicros() {
 
 void SimulatedProcess::CheckNames() {
   // A user's program makes each file operation in a task of its own, and need not sync anything.
-  if (!world_.checks.properties || world_.scenario.stack() == Stack::kApplication) return;
+  if (!world_.checks.properties || world_.scenario.stack == Stack::kApplication) return;
   // A procedure that has failed leaves its names as they are.
   if (!std::exchange(has_changed_names_, false) || is_dead_ || has_had_io_error() || has_had_full_disk()) return;
   for (const std::string& path : disk_->SyncedFilesWithUnsyncedNames()) {

@@ -92,7 +92,7 @@ INSTANTIATE_TEST_SUITE_P(BothStacks, ReplayOfStack, ::testing::Bool(),
 
 TEST_P(ReplayOfStack, AViolationIsReproduced) {
   Scenario scenario = Failing();
-  scenario.full_stack = GetParam();
+  scenario.stack = GetParam() ? Stack::kFull : Stack::kCore;
   const RunResult recorded = Recorded(scenario, PathOf("failing.trace"));
   ASSERT_TRUE(recorded.violation.has_value());
   EXPECT_THAT(recorded.violation->property, HasSubstr("Liveness"));
@@ -228,7 +228,7 @@ TEST(Record, ASuccessfulWriteIsNamedByTheNoteOfACommittedRequest) {
   for (const auto& [is_full, clients_per_caller] : {std::pair(false, 0), {true, 0}, {true, 2}}) {
     SCOPED_TRACE(absl::StrCat(is_full, " ", clients_per_caller));
     Scenario scenario = Small();
-    scenario.full_stack = is_full;
+    scenario.stack = is_full ? Stack::kFull : Stack::kCore;
     scenario.clients_per_caller = clients_per_caller;
     std::map<uint32_t, std::string> notes;
     std::set<std::string> committed;

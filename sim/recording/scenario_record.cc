@@ -1,5 +1,7 @@
 #include "sim/recording/scenario_record.h"
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <map>
@@ -13,6 +15,49 @@
 
 namespace lockstep::sim {
 namespace {
+
+struct StackFlag {
+  const char* name;
+  Stack stack;
+};
+
+// The stacks `core` and `full` have none of these flags.
+constexpr auto kStackFlags = std::to_array<StackFlag>({
+    {"services", Stack::kService},
+    {"member_stack", Stack::kMember},
+    {"multi_stack", Stack::kMulti},
+    {"application_stack", Stack::kApplication},
+    {"adapter_stack", Stack::kAdapter},
+});
+
+// A StoredScenario has the numbers of a trace's header, which names the stack by flags.
+struct StoredScenario {
+  Scenario scenario;
+  bool has_whole_nodes = false;
+  std::array<bool, kStackFlags.size()> stack_flags = {};
+};
+
+template <typename Stored, typename Visitor>
+void VisitStored(Stored& stored, const Visitor& visit) {
+  VisitFields(stored.scenario, visit);
+  visit("full_stack", stored.has_whole_nodes);
+  for (size_t i = 0; i < kStackFlags.size(); ++i) visit(kStackFlags[i].name, stored.stack_flags[i]);
+}
+
+StoredScenario StoredOf(const Scenario& scenario) {
+  StoredScenario stored{.scenario = scenario, .has_whole_nodes = scenario.has_whole_nodes()};
+  for (size_t i = 0; i < kStackFlags.size(); ++i) stored.stack_flags[i] = scenario.stack == kStackFlags[i].stack;
+  return stored;
+}
+
+Scenario ScenarioOf(const StoredScenario& stored) {
+  Scenario scenario = stored.scenario;
+  scenario.stack = stored.has_whole_nodes ? Stack::kFull : Stack::kCore;
+  for (size_t i = 0; i < kStackFlags.size(); ++i) {
+    if (stored.stack_flags[i]) scenario.stack = kStackFlags[i].stack;
+  }
+  return scenario;
+}
 
 // Whether `value` is one of Field's; 64-bit fields take every bit pattern.
 template <typename Field>
@@ -98,7 +143,8 @@ absl::Status CheckRanges(const Scenario& s) {
 
 void ToProto(const Scenario& from, traces::proto::Scenario* to) {
   to->clear_fields();
-  VisitFields(from, [to](const char* name, const auto& value) {
+  const StoredScenario stored = StoredOf(from);
+  VisitStored(stored, [to](const char* name, const auto& value) {
     if (value == 0 && IsOptional(name)) return;
     traces::proto::ScenarioField* field = to->add_fields();
     field->set_name(name);
@@ -113,9 +159,9 @@ absl::StatusOr<Scenario> FromProto(const traces::proto::Scenario& from) {
       return absl::UnimplementedError(absl::StrCat("the scenario has '", field.name(), "' twice"));
     }
   }
-  Scenario scenario;
+  StoredScenario stored;
   absl::Status status;
-  VisitFields(scenario, [&](const char* name, auto& field) {
+  VisitStored(stored, [&](const char* name, auto& field) {
     using Field = std::remove_reference_t<decltype(field)>;
     const auto value = values.find(name);
     if (!status.ok()) return;
@@ -137,8 +183,8 @@ absl::StatusOr<Scenario> FromProto(const traces::proto::Scenario& from) {
     return absl::UnimplementedError(absl::StrCat("the scenario has a '", values.begin()->first,
                                                  "', unknown here: the trace is of another version of lockstep"));
   }
-  if (status = CheckRanges(scenario); !status.ok()) return status;
-  return scenario;
+  if (status = CheckRanges(stored.scenario); !status.ok()) return status;
+  return ScenarioOf(stored);
 }
 
 }  // namespace lockstep::sim

@@ -2,6 +2,7 @@
 
 #include <limits>
 #include <string>
+#include <utility>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -43,13 +44,35 @@ TEST(ScenarioRecord, EveryNumberComesBack) {
   EXPECT_EQ(*back, scenario);
 }
 
+TEST(ScenarioRecord, EachStackIsStoredAsItsFlags) {
+  const std::pair<Stack, std::string> cases[] = {
+      {Stack::kCore, ""},
+      {Stack::kFull, "full_stack "},
+      {Stack::kService, "full_stack services "},
+      {Stack::kMember, "full_stack member_stack "},
+      {Stack::kMulti, "full_stack multi_stack "},
+      {Stack::kApplication, "full_stack application_stack "},
+      {Stack::kAdapter, "adapter_stack "},
+  };
+  for (const auto& [stack, expected] : cases) {
+    const traces::proto::Scenario record = RecordOf({.stack = stack});
+    std::string flags;
+    for (const auto& field : record.fields()) {
+      if (field.value() != 0 && (field.name() == "services" || field.name().ends_with("_stack")))
+        flags += field.name() + " ";
+    }
+    EXPECT_EQ(flags, expected);
+    EXPECT_EQ(FromProto(record).value().stack, stack);
+  }
+}
+
 TEST(ScenarioRecord, ANameTooManyMissingOrTwiceIsAnotherVersion) {
   traces::proto::Scenario missing = RecordOf(Scenario());
-  missing.mutable_fields()->RemoveLast();  // A fault that is younger than the trace.
-  EXPECT_EQ(*FromProto(missing), Scenario());
-  Find(missing, "by_client")->Swap(missing.mutable_fields(missing.fields_size() - 1));
-  missing.mutable_fields()->RemoveLast();
-  EXPECT_EQ(*FromProto(missing), Scenario());
+  for (const char* younger : {"loss", "by_client", "multi_stack"}) {
+    Find(missing, younger)->Swap(missing.mutable_fields(missing.fields_size() - 1));
+    missing.mutable_fields()->RemoveLast();
+    EXPECT_EQ(*FromProto(missing), Scenario()) << younger;
+  }
   missing.mutable_fields()->DeleteSubrange(0, 1);
   EXPECT_EQ(FromProto(missing).status().code(), absl::StatusCode::kUnimplemented);
   EXPECT_THAT(ErrorOf(missing), AllOf(HasSubstr("has no '"), HasSubstr("another version")));

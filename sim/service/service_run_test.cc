@@ -66,7 +66,7 @@ std::string Text(const RunResult& result) {
 
 TEST(ServiceRunTest, ServesClientsWithoutFaults) {
   Scenario scenario;
-  scenario.full_stack = scenario.services = true;
+  scenario.stack = Stack::kService;
   scenario.liveness_bound_micros = 20'000'000;
   GivenUp given_up;
   Choices choices = Choices::Seeded(scenario.seed);
@@ -119,7 +119,7 @@ TEST(ServiceRunTest, ASwarmRunsWithoutAViolationAndDoesWhatItIsFor) {
 
 // One entry at a time on slow disks cannot keep up with these clients, which give up and send again.
 TEST(ServiceOverloadTest, WritesSucceedAgainAfterACollapse) {
-  Scenario scenario{.full_stack = true, .services = true, .liveness_bound_micros = 27'000'000};
+  Scenario scenario{.stack = Stack::kService, .liveness_bound_micros = 27'000'000};
   scenario.options.append_entries_max = 1;
   scenario.options.inflight_messages_max = 1;
   scenario.disk_delay_min_micros = scenario.disk_delay_max_micros = 10'000;

@@ -14,7 +14,6 @@
 #include "sim/choices.h"
 #include "sim/shrink/events.h"
 #include "sim/shrink/parallel.h"
-#include "sim/stacks/stacks.h"
 #include "sim/swarm.h"
 #include "spec/properties/registry.h"
 
@@ -41,8 +40,7 @@ bool StandsAlone(std::string_view name) {
                                                 "election_timeout_micros",
                                                 "heartbeat_micros",
                                                 "steps_max"};
-  return std::find(std::begin(kBound), std::end(kBound), name) == std::end(kBound) && !name.starts_with("steady_") &&
-         !SelectsStack(name);
+  return std::find(std::begin(kBound), std::end(kBound), name) == std::end(kBound) && !name.starts_with("steady_");
 }
 
 // Other seeds that a smaller scenario is tried with.
@@ -172,7 +170,7 @@ class DrawShrinker {
   void FindOther() {
     Search("other runs", [this](uint64_t seed) {
       if (seed % 4 != 3) return Try(SmallScenario(seed), Choices::Seeded(seed));
-      SwarmOptions swarm{.stack = best_.scenario.stack()};
+      SwarmOptions swarm{.stack = best_.scenario.stack};
       if (seed % 16 != 3) swarm.servers = static_cast<uint32_t>(seed / 4 % 4);
       Scenario scenario = DrawScenario(seed, swarm);
       scenario.steps_max = std::max<uint64_t>(1, std::min(best_.steps, kStepsOfOther) >> (seed / 16 % 3));
@@ -187,7 +185,7 @@ class DrawShrinker {
     const auto servers = static_cast<uint32_t>(choices.Between(1, 3));
     std::vector<Fault> faults;
     if (!faults_.empty()) faults = {faults_[choices.Below(faults_.size())], faults_[choices.Below(faults_.size())]};
-    Scenario scenario = DrawScenario(seed, {.stack = best_.scenario.stack(), .servers = servers, .faults = faults});
+    Scenario scenario = DrawScenario(seed, {.stack = best_.scenario.stack, .servers = servers, .faults = faults});
     for (const Fault fault : faults) scenario.fault_ppm[fault] = RowOf(fault).rate_max;
     // Learners do not vote: fewer servers have to agree, and one that lags holds up nobody.
     if (choices.Below(3) == 0) scenario.founding_learners = static_cast<uint32_t>(choices.Below(servers));
@@ -249,7 +247,7 @@ class DrawShrinker {
 
   static void Lend(Choices& choices, Scenario& scenario) {
     std::vector<int64_t> numbers;
-    const Scenario other = DrawScenario(choices.Bits(), {.stack = scenario.stack()});
+    const Scenario other = DrawScenario(choices.Bits(), {.stack = scenario.stack});
     VisitFields(other, [&](const char*, const auto& field) { numbers.push_back(static_cast<int64_t>(field)); });
     const uint64_t wanted = choices.Below(numbers.size());
     size_t at = 0;

@@ -37,12 +37,10 @@ const StackInfo* InfoNamed(std::string_view name) {
   return stack.has_value() ? &InfoOf(*stack) : nullptr;
 }
 
-bool SelectsStack(std::string_view field) { return field == "services" || field.ends_with("_stack"); }
-
 RunResult RunLinked(std::span<const LinkedStack> stacks, const Scenario& scenario, Choices& choices, Observer* observer,
                     const Checks& checks) {
-  const auto linked = std::ranges::find(stacks, scenario.stack(), &LinkedStack::id);
-  return linked == stacks.end() ? RefuseStack(scenario.stack()) : linked->run(scenario, choices, observer, checks);
+  const auto linked = std::ranges::find(stacks, scenario.stack, &LinkedStack::id);
+  return linked == stacks.end() ? RefuseStack(scenario.stack) : linked->run(scenario, choices, observer, checks);
 }
 
 }  // namespace lockstep::sim

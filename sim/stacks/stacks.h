@@ -16,16 +16,13 @@ inline constexpr Stack kDefaultStack = Stack::kFull;
 std::span<const StackInfo> AllStacks();
 
 const StackInfo& InfoOf(Stack stack);
-inline const StackInfo& InfoOf(const Scenario& scenario) { return InfoOf(scenario.stack()); }
+inline const StackInfo& InfoOf(const Scenario& scenario) { return InfoOf(scenario.stack); }
 
 // Returns the stack that --adapter selects.
 const StackInfo& AdapterStack();
 
 // Returns null if this build has no stack of that name.
 const StackInfo* InfoNamed(std::string_view name);
-
-// Returns true if the Scenario's field with this name, as VisitFields gives it, takes part in selecting the stack.
-bool SelectsStack(std::string_view field);
 
 // Runs `scenario` on its stack. If that is not among `stacks`, the result is the violation UnsupportedStack.
 RunResult RunLinked(std::span<const LinkedStack> stacks, const Scenario& scenario, Choices& choices, Observer* observer,

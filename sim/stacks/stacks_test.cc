@@ -3,8 +3,6 @@
 #include <array>
 #include <cstdint>
 #include <set>
-#include <string_view>
-#include <type_traits>
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
@@ -32,24 +30,13 @@ TEST(StacksTest, TheClusterSizesAreThoseThatSeedsDraw) {
   }
 }
 
-TEST(StacksTest, ExactlyTheSelectingFieldsChangeTheStack) {
-  Scenario scenario;
-  const Stack plain = scenario.stack();
-  VisitFields(scenario, [&](std::string_view name, auto& field) {
-    const auto before = field;
-    field = static_cast<std::remove_reference_t<decltype(field)>>(1);
-    EXPECT_EQ(scenario.stack() != plain, SelectsStack(name)) << name;
-    field = before;
-  });
-}
-
 RunResult RunSevenSteps(const Scenario&, Choices&, Observer*, const Checks&) { return {.steps = 7}; }
 
 TEST(StacksTest, OnlyALinkedStackRuns) {
   const std::array stacks = {LinkedStack{Stack::kMulti, RunSevenSteps}};
   Choices choices = Choices::Seeded(1);
-  EXPECT_EQ(RunLinked(stacks, {.multi_stack = true}, choices, nullptr, {}).steps, 7u);
-  const RunResult refused = RunLinked(stacks, {.member_stack = true}, choices, nullptr, {});
+  EXPECT_EQ(RunLinked(stacks, {.stack = Stack::kMulti}, choices, nullptr, {}).steps, 7u);
+  const RunResult refused = RunLinked(stacks, {.stack = Stack::kMember}, choices, nullptr, {});
   EXPECT_EQ(refused.violation.value_or(Violation()).evidence, "this program does not link the member stack");
 }
 

@@ -65,7 +65,7 @@ class ClusterWithFault final : public Cluster {
 Scenario QuietScenario(uint64_t seed) {
   Scenario scenario;
   scenario.seed = seed;
-  scenario.full_stack = true;
+  scenario.stack = Stack::kFull;
   scenario.servers = scenario.founders = seed % 5 == 0 ? 5 : 3;
   scenario.options.check_quorum = true;
   scenario.election_timeout_micros = kTimeout;
