@@ -25,6 +25,7 @@
 #include "sim/adapter/repeatable.h"
 #include "sim/recording/alignment.h"
 #include "sim/recording/recorded_check.h"
+#include "sim/recording/scenario_record.h"
 #include "sim/stacks/stacks.h"
 #include "traces/application.h"
 #include "traces/diff.h"
@@ -178,8 +179,12 @@ int PrintVerdict(const sim::Replayable& replayable, const sim::ReplayReport& rep
         static_cast<unsigned long long>(report.divergence->happening), report.divergence->description.c_str());
     std::fprintf(
         out, "%s\n",
-        program.recorder.adapter ? "If the adapter has changed, run `fuzz` again to check the change. If not, "
-                                   "the library\ndoes not repeat this run; `replay --recorded` and `view` show it as it was."
+        sim::HasEarlierRules(replayable.trace.header.scenario())
+            ? "The trace follows earlier rules of the simulator, so this build cannot repeat all of it, even if the\n"
+              "tested code is the same. `replay --recorded` and `view` show the run as it was."
+        : program.recorder.adapter
+            ? "If the adapter has changed, run `fuzz` again to check the change. If not, "
+              "the library\ndoes not repeat this run; `replay --recorded` and `view` show it as it was."
         : replayable.trace.header.build() != program.recorder.build
             ? "The trace is of another build, which decided differently."
         : program.is_own

@@ -87,7 +87,7 @@ void UseDefaultLimits(Scenario& scenario) {
 void MaybeMakeCalm(const SwarmOptions& options, Scenario& scenario) {
   // The offset keeps these draws independent of the scenario's and of the run's.
   Choices choices = Choices::Seeded(scenario.seed + (uint64_t{1} << 61));
-  if (options.revision == 0 || options.faults.has_value() || scenario.steady_load ||
+  if (!options.allows_calm || options.faults.has_value() || scenario.steady_load ||
       choices.Below(kSeedsPerCalmRun) != 0)
     return;
   DrawDisturbances(choices, scenario);

@@ -183,7 +183,6 @@ class Campaign {
 SwarmOptions SwarmOf(const CampaignOptions& options) {
   SwarmOptions swarm;
   swarm.stack = options.stack;
-  swarm.revision = kScenarioRevision;
   swarm.disk_engine = options.disk_engine;
   if (options.faults.size() != FaultsOf(options.stack).size()) swarm.faults = options.faults;
   if (options.nodes != 0) swarm.servers = options.nodes;

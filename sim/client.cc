@@ -29,7 +29,7 @@ void Clients::Begin() {
 void Clients::Invoke(uint32_t number) {
   if (clients_[number].open || stopped_) return;
   // Once healed, a write must succeed: so it is writes that are tried.
-  const bool has_recovered = world_.scenario.revision != 0 && first_write_at_.has_value();
+  const bool has_recovered = first_write_at_.has_value();
   Open(number, write_to_ == 0 || has_recovered ? Conversation::Wish::kAnything : Conversation::Wish::kWrite);
   Try(number, ChooseServer(clients_[number]));
 }

@@ -14,15 +14,11 @@
 namespace lockstep::sim {
 namespace {
 
-Scenario CampaignScenario(uint64_t seed, Stack stack) {
-  return DrawScenario(seed, {.stack = stack, .revision = kScenarioRevision});
-}
-
 // Returns a calm scenario of whole nodes with one disturbance of `kind`.
 Scenario DisturbedBy(Fault kind) {
   uint64_t seed = 1;
-  while (!CampaignScenario(seed, Stack::kFull).has_disturbances()) ++seed;
-  Scenario scenario = CampaignScenario(seed, Stack::kFull);
+  while (!DrawScenario(seed, {.stack = Stack::kFull}).has_disturbances()) ++seed;
+  Scenario scenario = DrawScenario(seed, {.stack = Stack::kFull});
   scenario.disturbances = {static_cast<uint32_t>(kind) + 1};
   scenario.fault_ppm = {};
   scenario.fault_ppm[kind] = RowOf(kind).rate_max;
@@ -42,7 +38,7 @@ TEST(CalmScenarioTest, EveryStackHasThemAndDrawsEachKindEquallyOften) {
     uint64_t calm = 0;
     std::map<uint32_t, int> drawn;
     for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-      const Scenario scenario = CampaignScenario(seed, stack);
+      const Scenario scenario = DrawScenario(seed, {.stack = stack});
       calm += scenario.has_disturbances() ? 1 : 0;
       for (const uint32_t kind : scenario.disturbances) ++drawn[kind];
     }
@@ -56,10 +52,10 @@ TEST(CalmScenarioTest, EveryStackHasThemAndDrawsEachKindEquallyOften) {
   }
 }
 
-TEST(CalmScenarioTest, ThereAreNoneForChosenFaultsOrAnEarlierRevision) {
+TEST(CalmScenarioTest, ThereAreNoneIfFaultsAreChosenOrCalmIsNotAllowed) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
-    EXPECT_FALSE(DrawScenario(seed).has_disturbances());
-    EXPECT_FALSE(DrawScenario(seed, {.faults = {{Fault::kCrash}}, .revision = kScenarioRevision}).has_disturbances());
+    EXPECT_FALSE(DrawScenario(seed, {.allows_calm = false}).has_disturbances());
+    EXPECT_FALSE(DrawScenario(seed, {.faults = {{Fault::kCrash}}}).has_disturbances());
   }
 }
 

@@ -182,7 +182,7 @@ void Simulation::CheckProgress() {
     deadline_ = world_.now + world_.scenario.liveness_bound_micros +
                 BacklogMicros(world_.scenario, servers_, healthy_, Leader(), world_.scenario.options.apply_entries_max);
   }
-  if (phase_ == Phase::kCatchUp && (world_.scenario.revision == 0 || FindLaggard() == nullptr)) {
+  if (phase_ == Phase::kCatchUp && FindLaggard() == nullptr) {
     phase_ = Phase::kSettle;
     clients_.Stop();
     deadline_ = world_.now + world_.scenario.liveness_bound_micros +

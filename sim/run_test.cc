@@ -158,7 +158,7 @@ TEST(RunTest, OneStaleAnswerAmongAllThatClientsWereToldIsFound) {
   int lies = 0;
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     Conversations told;
-    RunSeed(DrawScenario(seed), seed, &told);
+    RunSeed(DrawScenario(seed, {.allows_calm = false}), seed, &told);
     const std::vector<ClientEvent>& events = told.events;
     EXPECT_EQ(VerdictWithLie(events, events.size()), History::Verdict::kLinearizable);
     std::map<uint32_t, uint64_t> written, required;  // By key: done writes. By client: those before its operation.
@@ -219,7 +219,7 @@ TEST(RunTest, EachKindOfEventAndMessageIsAnActionOfItsOwn) {
 
 // Checks that are off do not change what happens.
 TEST(RunTest, FewerChecksAreTheSameRun) {
-  const Scenario scenario = DrawScenario(7);
+  const Scenario scenario = DrawScenario(7, {.allows_calm = false});
   Choices all = Choices::Seeded(7), none = Choices::Seeded(7);
   const RunResult checked = sim::Run(scenario, all);
   const RunResult unchecked = sim::Run(scenario, none, nullptr, {false, false, false, false});

@@ -12,9 +12,6 @@
 
 namespace lockstep::sim {
 
-// Campaigns draw their scenarios with this Scenario::revision.
-inline constexpr uint32_t kScenarioRevision = 1;
-
 struct Scenario {
   uint64_t seed = 1;
   Stack stack = Stack::kCore;
@@ -116,8 +113,8 @@ struct Scenario {
   uint64_t rare_operation = 0;
   uint32_t rare_fault = 0;
 
-  // From revision 1 on, the load goes on while members catch up, and more settings are drawn (settings.h).
-  uint32_t revision = 0;
+  // If false, as in drawn scenarios, the seed also varies the settings that have no field here (settings.h).
+  bool keeps_default_settings = true;
   // If one of these is not 0, no fault strikes at random. Each is then a Fault plus one, or 0, and they strike one
   // after the other in a calm world (disturbances.h). A fault whose rate is 0 is left out.
   std::array<uint32_t, 3> disturbances{};
@@ -210,7 +207,7 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("rare_operation", s.rare_operation);
   visit("rare_fault", s.rare_fault);
   for (const FaultRow& row : FaultTable()) visit(row.name, s.fault_ppm[row.fault]);
-  visit("revision", s.revision);
+  visit("keeps_default_settings", s.keeps_default_settings);
   visit("disturbance_1", s.disturbances[0]);
   visit("disturbance_2", s.disturbances[1]);
   visit("disturbance_3", s.disturbances[2]);

@@ -15,7 +15,7 @@ namespace lockstep::sim {
 
 // Returns true if the run may have settings that hold its load back, or that its exact checks do not expect.
 inline bool VariesSettings(const Scenario& scenario) {
-  return scenario.revision != 0 && !scenario.steady_load && !scenario.has_disturbances();
+  return !scenario.keeps_default_settings && !scenario.steady_load && !scenario.has_disturbances();
 }
 
 template <typename Structure>

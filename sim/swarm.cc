@@ -497,7 +497,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   Choices choices = Choices::Seeded(~seed);
   Scenario scenario;
   scenario.seed = seed;
-  scenario.revision = options.revision;
+  scenario.keeps_default_settings = false;
   scenario.stack = options.stack;
   DrawCluster(choices, options, scenario);
   DrawTiming(choices, scenario);

@@ -19,8 +19,7 @@ struct SwarmOptions {
   std::optional<uint32_t> servers;           // As many servers, all founders; else drawn.
   std::optional<std::vector<Fault>> faults;  // No others; else all may be drawn.
   bool disk_engine = false;                  // Scenario::disk_engine.
-  // This is Scenario::revision. A test that pins a seed keeps its run if campaigns move on to a later one.
-  uint32_t revision = 0;
+  bool allows_calm = true;                   // If false, no seed gives a calm run, which has only a few faults.
 };
 
 // The scenario of `seed`. The run's own choices are another stream of the same seed: Choices::Seeded(seed).

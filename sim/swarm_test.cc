@@ -25,7 +25,7 @@ TEST(SwarmTest, EveryFaultAndEverySizeIsDrawnAndNoneAlways) {
   int sizes[8] = {};
   int without_faults = 0, with_one = 0;
   for (uint64_t seed = 1; seed <= 2'000; ++seed) {
-    const Scenario scenario = DrawScenario(seed);
+    const Scenario scenario = DrawScenario(seed, {.allows_calm = false});
     ++sizes[scenario.servers];
     int count = 0;
     for (const FaultRow& row : FaultTable()) {
@@ -50,7 +50,7 @@ TEST(SwarmTest, EachStackHasItsOwnFaults) {
   for (const Stack stack : {Stack::kCore, Stack::kFull}) {
     FaultArray<int> with;
     for (uint64_t seed = 1; seed <= 1'000; ++seed) {
-      const Scenario scenario = DrawScenario(seed, {.stack = stack, .servers = {}, .faults = {}});
+      const Scenario scenario = DrawScenario(seed, {.stack = stack, .allows_calm = false});
       EXPECT_EQ(scenario.stack, stack);
       for (const FaultRow& row : FaultTable()) with[row.fault] += scenario.fault_ppm[row.fault] != 0 ? 1 : 0;
     }

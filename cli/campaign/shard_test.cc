@@ -40,7 +40,7 @@ sim::RunResult PlantedResult(uint64_t seed) {
     all.reserve(kSeedCount);
     for (uint64_t each = kFirstSeed; each < kFirstSeed + kSeedCount; ++each) {
       sim::Choices choices = sim::Choices::Seeded(each);
-      all.push_back(sim::Run(sim::DrawScenario(each), choices));
+      all.push_back(sim::Run(sim::DrawScenario(each, {.allows_calm = false}), choices));
     }
     return all;
   }();

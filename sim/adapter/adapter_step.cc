@@ -188,8 +188,8 @@ std::optional<size_t> AdapterNode::DrawCut() {
   for (const AdapterEffect& effect : output_.effects) {
     if (HasRecord(effect)) weight = std::max(weight, effect.record.kind == StoredRecord::Kind::kEntry ? 3u : 24u);
   }
-  // Only a leader may send what it has yet to store. The traces of releases up to 0.3.0 have no such aim.
-  const bool may_aim = output_.role != Role::kLeader && world_.scenario.revision != 0;
+  // Only a leader may send what it has yet to store.
+  const bool may_aim = output_.role != Role::kLeader;
   const std::optional<size_t> early = may_aim ? FindEarlyMessage(output_.effects) : std::nullopt;
   if (early.has_value()) weight = 24;
   if (!world_.Strikes(Fault::kCrashAtCut, world_.scenario.fault_ppm[Fault::kCrashAtCut] * weight)) return std::nullopt;

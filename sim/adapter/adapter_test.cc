@@ -34,7 +34,7 @@ std::string ScriptedAdapter(const std::string& response) {
 
 RunResult RunAdapterSeed(const Runner& run, uint64_t seed) {
   Choices choices = Choices::Seeded(seed);
-  return run(DrawScenario(seed, {.stack = Stack::kAdapter}), choices, nullptr, {});
+  return run(DrawScenario(seed, {.stack = Stack::kAdapter, .allows_calm = false}), choices, nullptr, {});
 }
 
 // Returns the violation of the first seed that has one whose property and evidence contain `wanted`.

@@ -293,7 +293,7 @@ class Simulation final : public Declaration {
 
   absl::Status CheckShutdowns() const {
     const auto host = std::ranges::find_if(hosts_, &ProgramHost::is_stopping);
-    if (host == hosts_.end() || scenario_.revision == 0) return absl::OkStatus();
+    if (host == hosts_.end()) return absl::OkStatus();
     return absl::AbortedError(host->lane().name + " was asked to stop, and has not exited");
   }
 

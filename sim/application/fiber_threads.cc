@@ -335,8 +335,6 @@ void FiberThreads::ReportRealCall(RealCall call, const char* path, const CallSta
   const bool is_users = is_in_user_thread() || (actor_ != &simulator_ && actor_->process == nullptr && !is_of_files);
   if (!is_users || (call == RealCall::kClock && allows_real_clock_) || (is_of_files && allows_real_files_)) return;
   if (call == RealCall::kSharedRandom && has_seeded_) return;
-  // The traces of releases up to 0.3.0 go on after these two.
-  if (world_.scenario.revision == 0 && (call == RealCall::kDiskSpace || call == RealCall::kSharedRandom)) return;
   if (IsInTrustedLibrary()) return;
   FailAt(earlier != nullptr ? *earlier : CallStack::Capture(), "DeterministicProp",
          Explain(call) + (path == nullptr ? "" : ": " + Readable(path, 200)));

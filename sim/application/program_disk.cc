@@ -42,9 +42,6 @@ absl::Status SyncFile(MemoryFiles& files, const std::string& path) {
   return file.ok() ? (*file)->Sync() : file.status();
 }
 
-// The traces of releases up to 0.3.0 have no such ends.
-bool MaySpoilEnds(const World& world) { return world.scenario.revision != 0 && world.MayStrike(Fault::kTornWrite); }
-
 }  // namespace
 
 std::string FullPath(const std::string& path) {
@@ -55,7 +52,7 @@ std::string FullPath(const std::string& path) {
 
 void SpoilUnsyncedEnds(World& world, Kernel& kernel, Actor& actor, runtime::MemoryDisk& disk) {
   const std::set<std::string> paths = std::exchange(actor.written_files, {});
-  if (paths.empty() || !MaySpoilEnds(world)) return;
+  if (paths.empty() || !world.MayStrike(Fault::kTornWrite)) return;
   // In this copy, each name leads to its present file after a power loss, and so tells that file's synced size.
   runtime::MemoryDisk named = disk.Clone();
   TaskList tasks(world.now);
@@ -150,7 +147,7 @@ absl::Status ProgramDisk::Write(const std::string& path, Place place, uint64_t o
     absl::Status status = write_part();
     status.Update((*file)->Sync());
     // The rest is not synced, so the power loss drops it or spoils it.
-    if (MaySpoilEnds(world_)) status.Update(write_reliably(bytes.size()));
+    if (world_.MayStrike(Fault::kTornWrite)) status.Update(write_reliably(bytes.size()));
     kernel_.actor().process->CutPower();
     return status;
   });

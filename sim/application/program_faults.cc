@@ -188,8 +188,7 @@ void ProgramFaults::KeepDown(std::string_view process, Duration duration) {
 
 void ProgramFaults::Crash(std::string_view process) {
   ProgramHost* const host = Find(process);
-  // In the traces of releases up to 0.3.0, a computer without a process keeps its power.
-  if (host != nullptr && host->process() == nullptr && world_.scenario.revision != 0) return host->CutPower();
+  if (host != nullptr && host->process() == nullptr) return host->CutPower();
   Strike(Fault::kCrash, process, &ProgramHost::CutPower);
 }
 

@@ -40,7 +40,7 @@ void ProgramHost::Start() {
 
 void ProgramHost::CutPower() {
   if (process_ == nullptr) return LosePowerWhileDown();
-  is_power_cut_ = process_->has_exited() && world_.scenario.revision != 0;
+  is_power_cut_ = process_->has_exited();
   process_->CutPower();
 }
 
@@ -84,7 +84,6 @@ void ProgramHost::Shutdown() {
   if (actor_.life.handles_stop) {
     if (std::exchange(actor_.life.must_restart, true)) return;
     kernel_.lanes().Log(lane(), "is asked to stop");
-    if (world_.scenario.revision == 0) KillAfterGrace();
     return kernel_.RunAs(actor_, [this] { kernel_.RequestStop(); });
   }
   if (server_.expired()) return process_->ExitAtOnce();
@@ -93,15 +92,6 @@ void ProgramHost::Shutdown() {
     if (const auto server = server_.lock()) server->Stop();
   };
   kernel_.RunAs(actor_, [&] { kernel_.Start(stop).IgnoreError(); });
-}
-
-void ProgramHost::KillAfterGrace() {
-  const int64_t grace_micros = 3 * kernel_.time_scale_micros();
-  process_->tasks().RunAfter(grace_micros, [this] {
-    kernel_.lanes().Log(lane(), "has not stopped, and is killed");
-    process_->ExitAtOnce();
-  });
-  kernel_.ExtendFaults(grace_micros);
 }
 
 void ProgramHost::RunNextTask() {

@@ -57,8 +57,6 @@ class ProgramHost final : public Supervisor {
   bool OnEnded(bool has_crashed) override;
   void OnPowerLoss() override { SpoilUnsyncedEnds(world_, kernel_, actor_, *disk_); }
   void LosePowerWhileDown();
-  // The traces of releases up to 0.3.0 kill a process that is slow to stop.
-  void KillAfterGrace();
 
   member::Context& context_;
   Kernel& kernel_;

@@ -70,7 +70,7 @@ class Operator final : private ProcessNemesis {
 
   void Think(uint32_t client) {
     const auto stream = world_.DrawAs(StreamKind::kClient, client);
-    const bool is_busy = world_.faults_on || (world_.scenario.revision != 0 && !site_.ledger().is_repaired());
+    const bool is_busy = world_.faults_on || !site_.ledger().is_repaired();
     const int64_t micros = (is_busy ? 1 : 4) * context_.pace_micros();
     context_.tasks.RunAfter(world_.choices.Between(1, micros), [this, client] {
       const auto think = [this, client](const absl::Status&) { Think(client); };

@@ -46,18 +46,11 @@ TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {
   // The remaining coverage goals need initial members that start late and learners that lag. The scenarios that
   // DrawScenario generates have both.
   for (uint64_t seed = 1; seed <= 600 && std::ranges::count(all.service, 0u) != 0; ++seed) {
-    const RunResult result = RunOf(DrawScenario(seed, {.stack = Stack::kFull}));
+    const RunResult result = RunOf(DrawScenario(seed, {.stack = Stack::kFull, .allows_calm = false}));
     EXPECT_FALSE(result.violation.has_value()) << "seed " << seed << ": " << result.violation->evidence;
     all.Add(result.counters);
   }
   for (size_t i = 0; i < kNodeGoalNames.size(); ++i) EXPECT_GT(all.service[i], 0u) << kNodeGoalNames[i];
-}
-
-// In this run, one server's disk engine has no cache, and applies half as many commands as the clients write.
-TEST(NodeLivenessTest, AServerThatIsSlowerThanTheLoadGetsTheTimeForItsBacklog) {
-  const Scenario scenario = DrawScenario(219741349427, {.stack = Stack::kFull});
-  ASSERT_TRUE(scenario.disk_engine && scenario.apply_commands_max == 1);
-  EXPECT_EQ(RunOf(scenario).violation.value_or(Violation()).evidence, "");
 }
 
 // Runs 24 seeds in which leaders are suspended, and returns the properties that they violate.

@@ -30,7 +30,7 @@ struct Totals {
   std::array<uint64_t, spec::kGoalCount> runs_with{};
 };
 
-SwarmOptions swarm;
+SwarmOptions swarm{.allows_calm = false};  // The bytes could not steer the faults of a calm run.
 std::string traces = ".";
 Totals totals;
 

@@ -31,6 +31,7 @@ constexpr int64_t kWaitMicros = 30'000'000;
 Scenario WithFounders(uint32_t founders) {
   Scenario scenario = DrawScenario(1, {.stack = Stack::kMember, .servers = founders, .faults = std::vector<Fault>{}});
   scenario.founders = founders;
+  scenario.keeps_default_settings = true;
   return scenario;
 }
 

@@ -90,7 +90,7 @@ std::vector<uint64_t> SeedsAfter(std::vector<uint64_t> hints) {
 // `hints` only shorten the search. They are the seeds in which this test has found settings to bind.
 void ExpectThatEachBinds(const std::function<Stack(uint64_t seed)>& stack_of, std::vector<uint64_t> hints) {
   const auto run = [&stack_of](uint64_t seed, Observer& observer, bool only_starts) {
-    Scenario scenario = DrawScenario(seed, {.stack = stack_of(seed), .revision = kScenarioRevision});
+    Scenario scenario = DrawScenario(seed, {.stack = stack_of(seed)});
     if (only_starts) scenario.steps_max = 10;
     Choices choices = Choices::Seeded(seed);
     return RunAnyStack(scenario, choices, &observer, {.heals = !only_starts});
@@ -122,7 +122,7 @@ TEST(SettingsTest, FindsALimitThatIsNeverMetAndOneThatIsNeverDrawn) {
   const auto run = [](uint64_t seed, Observer& observer, bool /*only_starts*/) {
     Scenario scenario;
     scenario.seed = seed;
-    scenario.revision = kScenarioRevision;
+    scenario.keeps_default_settings = false;
     Choices choices = Choices::Seeded(seed);
     const World world(scenario, choices, &observer, {});
     Limits limits;

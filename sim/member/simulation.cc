@@ -92,7 +92,7 @@ class Simulation {
     locks_.Finish();
     typed_.Stop();
     if (world_.choices.Below(2) == 0) zookeeper_.Stop();
-    if (world_.scenario.revision != 0 && !calm_.has_value() && world_.choices.Below(3) == 2) dense_load_.Start();
+    if (!calm_.has_value() && world_.choices.Below(3) == 2) dense_load_.Start();
     int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
     Procedure& operators = operator_.procedure();
     const auto finish = [&](const Procedure& procedure) {

@@ -64,7 +64,7 @@ void Recovery::Run() {
     return;
   }
   if (world_.choices.Below(3) == 2 && !ServeWithoutServer()) return;
-  if (world_.scenario.revision != 0 && !KeepLoadUntilLevel()) return;
+  if (!KeepLoadUntilLevel()) return;
   workload_.Stop();
   if (!Settle() || !RefuseNamesake() || !Serve()) return;
   if (world_.scenario.steady_load && !CompareLoad()) return;

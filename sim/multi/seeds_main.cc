@@ -34,7 +34,7 @@ int RunSeeds(uint64_t first, uint64_t count, Observer* observer) {
   uint64_t steps = 0;
   for (uint64_t seed = first; seed - first < count; ++seed) {
     Choices choices = Choices::Seeded(seed);
-    const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti, .revision = kScenarioRevision});
+    const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti});
     const RunResult result = Simulate(scenario, choices, observer);
     steps += result.steps;
     for (size_t goal = 0; goal < reached.size(); ++goal) reached[goal] += result.counters.service[goal] != 0 ? 1 : 0;

@@ -1,5 +1,6 @@
 #include "sim/recording/scenario_record.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -15,6 +16,9 @@
 
 namespace lockstep::sim {
 namespace {
+
+// A trace states the revision of the simulator's rules that its run followed. The simulator has only this one.
+constexpr int64_t kRulesRevision = 1;
 
 struct StackFlag {
   const char* name;
@@ -35,6 +39,7 @@ struct StoredScenario {
   Scenario scenario;
   bool has_whole_nodes = false;
   std::array<bool, kStackFlags.size()> stack_flags = {};
+  int64_t revision = kRulesRevision;
 };
 
 template <typename Stored, typename Visitor>
@@ -42,6 +47,7 @@ void VisitStored(Stored& stored, const Visitor& visit) {
   VisitFields(stored.scenario, visit);
   visit("full_stack", stored.has_whole_nodes);
   for (size_t i = 0; i < kStackFlags.size(); ++i) visit(kStackFlags[i].name, stored.stack_flags[i]);
+  visit("revision", stored.revision);
 }
 
 StoredScenario StoredOf(const Scenario& scenario) {
@@ -56,6 +62,7 @@ Scenario ScenarioOf(const StoredScenario& stored) {
   for (size_t i = 0; i < kStackFlags.size(); ++i) {
     if (stored.stack_flags[i]) scenario.stack = kStackFlags[i].stack;
   }
+  if (stored.revision == 0) scenario.keeps_default_settings = true;
   return scenario;
 }
 
@@ -70,10 +77,10 @@ bool Fits(int64_t value) {
   }
 }
 
-// An earlier release refuses a field that it does not know, so a trace has these only where they are not 0.
+// A trace has these fields only where they are not 0.
 bool IsOptional(std::string_view name) {
   return name.starts_with("rare_") || name.starts_with("steady_") || name == "adapter_stack" || name == "revision" ||
-         name.starts_with("disturbance_");
+         name == "keeps_default_settings" || name.starts_with("disturbance_");
 }
 
 // Fields that traces of the first release do not have. Nothing, or no, means: as it was then.
@@ -93,7 +100,8 @@ struct Range {
 };
 
 // What a run can be given without taking all memory or never ending; wider than anything that is drawn.
-absl::Status CheckRanges(const Scenario& s) {
+absl::Status CheckRanges(const StoredScenario& stored) {
+  const Scenario& s = stored.scenario;
   constexpr int64_t kHourMicros = 3'600'000'000;
   constexpr int64_t kMany = 1'000'000'000;
   constexpr int64_t kMillion = 1'000'000;
@@ -104,7 +112,7 @@ absl::Status CheckRanges(const Scenario& s) {
       {"safety_micros", s.safety_micros, 0, kHourMicros},
       {"liveness_bound_micros", s.liveness_bound_micros, 0, kHourMicros},
       {"rare_fault", s.rare_fault, 0, kRareFaults - 1},
-      {"revision", s.revision, 0, kScenarioRevision},
+      {"revision", stored.revision, 0, kRulesRevision},
       {"disturbance_1", s.disturbances[0], 0, kFaultCount},
       {"disturbance_2", s.disturbances[1], 0, kFaultCount},
       {"disturbance_3", s.disturbances[2], 0, kFaultCount},
@@ -183,8 +191,14 @@ absl::StatusOr<Scenario> FromProto(const traces::proto::Scenario& from) {
     return absl::UnimplementedError(absl::StrCat("the scenario has a '", values.begin()->first,
                                                  "', unknown here: the trace is of another version of lockstep"));
   }
-  if (status = CheckRanges(stored.scenario); !status.ok()) return status;
+  if (status = CheckRanges(stored); !status.ok()) return status;
   return ScenarioOf(stored);
+}
+
+bool HasEarlierRules(const traces::proto::Scenario& record) {
+  return std::ranges::none_of(record.fields(), [](const traces::proto::ScenarioField& field) {
+    return field.name() == "revision" && field.value() == kRulesRevision;
+  });
 }
 
 }  // namespace lockstep::sim

@@ -17,6 +17,10 @@ void ToProto(const Scenario& from, traces::proto::Scenario* to);
 // hold, or with which no run can be.
 absl::StatusOr<Scenario> FromProto(const traces::proto::Scenario& from);
 
+// Returns true if the run followed earlier rules of the simulator, as those of releases up to 0.3.0 did. A replay then
+// differs from the trace where the rules do, usually after the faults have ended.
+bool HasEarlierRules(const traces::proto::Scenario& record);
+
 }  // namespace lockstep::sim
 
 #endif  // LOCKSTEP_SIM_RECORDING_SCENARIO_RECORD_H_

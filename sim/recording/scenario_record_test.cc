@@ -66,6 +66,16 @@ TEST(ScenarioRecord, EachStackIsStoredAsItsFlags) {
   }
 }
 
+TEST(ScenarioRecord, EarlierRulesAreRecognizedAndVaryNoSettings) {
+  traces::proto::Scenario record = RecordOf({.keeps_default_settings = false});
+  EXPECT_FALSE(HasEarlierRules(record));
+  EXPECT_FALSE(FromProto(record).value().keeps_default_settings);
+  Find(record, "revision")->Swap(record.mutable_fields(record.fields_size() - 1));
+  record.mutable_fields()->RemoveLast();
+  EXPECT_TRUE(HasEarlierRules(record));
+  EXPECT_TRUE(FromProto(record).value().keeps_default_settings);
+}
+
 TEST(ScenarioRecord, ANameTooManyMissingOrTwiceIsAnotherVersion) {
   traces::proto::Scenario missing = RecordOf(Scenario());
   for (const char* younger : {"loss", "by_client", "multi_stack"}) {
@@ -98,6 +108,7 @@ TEST(ScenarioRecord, NumbersThatNoRunCanHaveAreNamed) {
   EXPECT_THAT(with("options.pre_vote", 2), HasSubstr("'options.pre_vote' cannot be 2"));
   EXPECT_THAT(with("safety_micros", std::numeric_limits<int64_t>::max()), HasSubstr("'safety_micros' is"));
   EXPECT_THAT(with("founders", 4), HasSubstr("'founders' is 4; expected 1 to 3"));
+  EXPECT_THAT(with("revision", 2), HasSubstr("'revision' is 2; expected 0 to 1"));
   EXPECT_NE(with("options.append_entries_max", 0), "");
 }
 

@@ -116,7 +116,7 @@ void ServiceClients::Invoke(uint32_t number) {
   if (calls_.wants_room() && (calls_.is_healed() || world_.choices.Below(6) == 0)) return space_.MakeRoom(number);
   // Once healed, a write must succeed: so it is writes that are tried.
   if (calls_.is_healed()) {
-    const bool reads = world_.scenario.revision != 0 && calls_.first_write_at().has_value() && number % 2 == 1;
+    const bool reads = calls_.first_write_at().has_value() && number % 2 == 1;
     return reads ? keys_.Get(number, calls_.ChooseServer(), false) : keys_.Put(number, false);
   }
   if (habits_.has_users && !users_.is_set_up() && world_.choices.Below(2) != 0) return users_.ChangeUsers(number);

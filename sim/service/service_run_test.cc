@@ -24,7 +24,7 @@ RunResult RunOf(const Scenario& scenario) {
   return Run(scenario, choices);
 }
 
-Scenario Drawn(uint64_t seed) { return DrawScenario(seed, {.stack = Stack::kService, .servers = {}, .faults = {}}); }
+Scenario Drawn(uint64_t seed) { return DrawScenario(seed, {.stack = Stack::kService, .allows_calm = false}); }
 
 // Of a cluster that has room for more members.
 Scenario Growing(uint64_t seed) {
@@ -62,6 +62,14 @@ struct GivenUp final : Observer {
 
 std::string Text(const RunResult& result) {
   return result.violation.has_value() ? result.violation->property + ": " + result.violation->evidence : "";
+}
+
+// Every change of the simulator redraws a seed's run but seldom its scenario, so a regression test makes several runs.
+void ExpectThatRunsPass(const Scenario& scenario) {
+  for (uint64_t offset = 0; offset < 10; ++offset) {
+    Choices choices = Choices::Seeded(scenario.seed + offset);
+    EXPECT_EQ(Text(Run(scenario, choices)), "") << "offset " << offset;
+  }
 }
 
 TEST(ServiceRunTest, ServesClientsWithoutFaults) {
@@ -132,15 +140,12 @@ TEST(ServiceOverloadTest, WritesSucceedAgainAfterACollapse) {
   EXPECT_GT(result.counters.operations_unknown, 64u);
 }
 
-// In this run, watchers take turns at leaving small responses unread, which together exceed the cap.
-TEST(ServiceRunTest, SlowWatchersStarveNoTransaction) {
-  EXPECT_EQ(RunOf(Drawn(764'849'292'004)).violation.value_or(Violation()).evidence, "");
-}
+// In rare runs of this scenario, watchers take turns at leaving small responses unread, which together exceed the cap.
+TEST(ServiceRunTest, SlowWatchersStarveNoTransaction) { ExpectThatRunsPass(Drawn(764'849'292'004)); }
 
-// In this run, the clients leave while a slow disk still writes a snapshot that the core has not asked for.
-TEST(ServiceRunTest, ASlowSnapshotIsNoLeak) {
-  EXPECT_EQ(RunOf(Drawn(96'996'621'693)).violation.value_or(Violation()).evidence, "");
-}
+// In rare runs of this scenario, the clients leave while a slow disk still writes a snapshot that the core has not
+// asked for.
+TEST(ServiceRunTest, ASlowSnapshotIsNoLeak) { ExpectThatRunsPass(Drawn(96'996'621'693)); }
 
 }  // namespace
 }  // namespace lockstep::sim

@@ -63,6 +63,14 @@ std::vector<Fault> FaultsIn(const Scenario& scenario) {
   return faults;
 }
 
+// A calm run needs many steps to reach a fault, and varied settings would only make the result harder to read.
+Scenario DrawOther(uint64_t seed, SwarmOptions swarm) {
+  swarm.allows_calm = false;
+  Scenario scenario = DrawScenario(seed, swarm);
+  scenario.keeps_default_settings = true;
+  return scenario;
+}
+
 // Answers as they were, and then others.
 class Continued final : public Choices::Source {
  public:
@@ -172,7 +180,7 @@ class DrawShrinker {
       if (seed % 4 != 3) return Try(SmallScenario(seed), Choices::Seeded(seed));
       SwarmOptions swarm{.stack = best_.scenario.stack};
       if (seed % 16 != 3) swarm.servers = static_cast<uint32_t>(seed / 4 % 4);
-      Scenario scenario = DrawScenario(seed, swarm);
+      Scenario scenario = DrawOther(seed, swarm);
       scenario.steps_max = std::max<uint64_t>(1, std::min(best_.steps, kStepsOfOther) >> (seed / 16 % 3));
       return Try(scenario, Choices::Seeded(seed));
     });
@@ -185,7 +193,7 @@ class DrawShrinker {
     const auto servers = static_cast<uint32_t>(choices.Between(1, 3));
     std::vector<Fault> faults;
     if (!faults_.empty()) faults = {faults_[choices.Below(faults_.size())], faults_[choices.Below(faults_.size())]};
-    Scenario scenario = DrawScenario(seed, {.stack = best_.scenario.stack, .servers = servers, .faults = faults});
+    Scenario scenario = DrawOther(seed, {.stack = best_.scenario.stack, .servers = servers, .faults = faults});
     for (const Fault fault : faults) scenario.fault_ppm[fault] = RowOf(fault).rate_max;
     // Learners do not vote: fewer servers have to agree, and one that lags holds up nobody.
     if (choices.Below(3) == 0) scenario.founding_learners = static_cast<uint32_t>(choices.Below(servers));
@@ -247,7 +255,7 @@ class DrawShrinker {
 
   static void Lend(Choices& choices, Scenario& scenario) {
     std::vector<int64_t> numbers;
-    const Scenario other = DrawScenario(choices.Bits(), {.stack = scenario.stack});
+    const Scenario other = DrawOther(choices.Bits(), {.stack = scenario.stack});
     VisitFields(other, [&](const char*, const auto& field) { numbers.push_back(static_cast<int64_t>(field)); });
     const uint64_t wanted = choices.Below(numbers.size());
     size_t at = 0;

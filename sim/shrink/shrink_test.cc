@@ -120,7 +120,7 @@ TEST(ShrinkLinesTest, TheBestSoFarIsKeptWhenItIsStopped) {
 TEST(TranscriberTest, ARunWrittenDownGoesTheSameWay) {
   int followed = 0;
   for (uint64_t seed = 1; seed <= 12; ++seed) {
-    Scenario scenario = DrawScenario(seed, {});
+    Scenario scenario = DrawScenario(seed, {.allows_calm = false});
     scenario.safety_micros /= 4;
     Choices choices = Choices::Seeded(seed);
     Transcriber transcriber(scenario);

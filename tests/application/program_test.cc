@@ -205,15 +205,6 @@ TEST(ProgramTest, AProcessIsKeptDown) {
   }
 }
 
-// Runs `application` as a trace of release 0.3.0 would.
-FuzzResult FuzzAsReleased(const KvApplication& application, uint64_t seeds) {
-  const auto run = [own = RunnerOf(application)](Scenario scenario, auto&&... others) {
-    scenario.revision = 0;
-    return own(scenario, others...);
-  };
-  return FuzzWith(run, {.seeds = seeds, .jobs = 1}, Stack::kApplication);
-}
-
 TEST(ProgramTest, AShutdownMayBeSlowButMustEnd) {
   const auto stops_after = [](std::chrono::seconds delay) {
     return [delay](Deployment& run) {
@@ -229,7 +220,6 @@ TEST(ProgramTest, AShutdownMayBeSlowButMustEnd) {
   EXPECT_THAT(Fuzz(stops_after(20s), {.seeds = 3, .jobs = 1}), Passes());
   EXPECT_THAT(Fuzz(stops_after(24h), {.seeds = 1, .jobs = 1}).failure,
               testing::ContainsRegex("FAILED: ShutdownFinishesProp.*a was asked to stop, and has not exited"));
-  EXPECT_THAT(FuzzAsReleased(stops_after(24h), 3), Passes());
 }
 
 // A writer appends records to a journal. At each start, `is_accepted` must hold for what follows the synced ones.
@@ -261,7 +251,6 @@ TEST(ProgramTest, APowerLossLeavesZerosOrGarbageOnlyAfterWhatWasSynced) {
   EXPECT_THAT(Fuzz(WithJournal(lacks_garbage), options).failure,
               testing::ContainsRegex("FAILED: EndIsAccepted.* bytes of garbage at the end of journal"));
   EXPECT_THAT(Fuzz(WithJournal([](std::string_view) { return true; }), options), Passes());
-  EXPECT_THAT(FuzzAsReleased(WithJournal(lacks_garbage), options.seeds), Passes());
 }
 
 TEST(ProgramTest, ScriptedFaultsStrikeDisksAndClocks) {

@@ -295,7 +295,7 @@ TEST(ReportTest, ACalmRunWithoutTheStoreSpendsNoDisturbanceOnItsOperator) {
       RunnerOf([](Deployment& run) { run.AddProcess("a", [] { return self::WaitForStop() ? 0 : 1; }); });
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     Choices choices = Choices::Seeded(seed);
-    simulate(DrawScenario(seed, {.stack = Stack::kApplication, .revision = kScenarioRevision}), choices, &kinds, {});
+    simulate(DrawScenario(seed, {.stack = Stack::kApplication}), choices, &kinds, {});
   }
   EXPECT_THAT(kinds.lines, testing::AllOf(HasSubstr("crash"), testing::Not(ContainsRegex("wipe|membership|-copy"))));
 }

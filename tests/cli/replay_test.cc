@@ -140,6 +140,25 @@ TEST(Replay, ADivergingRunSaysWhere) {
   EXPECT_EQ(RunProgram({"replay", path, "--recorded"}).status, 0) << "nothing is run, so nothing diverges";
 }
 
+TEST(Replay, ATraceOfEarlierRulesIsNotBlamedOnTheCode) {
+  auto reader = traces::Reader::Open(Trace("present", Short()));
+  const std::string path = FreshFolder("earlier") + "/c.trace";
+  const auto writer = *traces::FileWriter::Create(path);
+  for (traces::proto::Record record; *reader->Next(&record);) {
+    for (int i = 0; i < record.header().scenario().fields_size(); ++i) {
+      auto& field = *record.mutable_header()->mutable_scenario()->mutable_fields(i);
+      if (field.name() == "revision") field.set_value(0);
+    }
+    if (record.step().step() == 15) record.mutable_step()->mutable_state()->set_term(99);
+    ASSERT_TRUE(writer->Write(record).ok());
+  }
+  ASSERT_TRUE(writer->Close().ok());
+  const ProgramOutcome outcome = RunProgram({"replay", path, "--to=1"});
+  EXPECT_EQ(outcome.status, 3);
+  EXPECT_THAT(outcome.out, AllOf(HasSubstr("after step 14"), HasSubstr("earlier rules of the simulator"),
+                                 Not(HasSubstr("decided differently"))));
+}
+
 TEST(Replay, ADivergingRunThatViolatesTheSamePropertyStillFails) {
   sim::Scenario scenario = Short();
   scenario.liveness_bound_micros = 1;

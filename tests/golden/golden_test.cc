@@ -4,7 +4,6 @@
 
 #include "gtest/gtest.h"
 #include "sim/recording/recorded_check.h"
-#include "sim/recording/recorder.h"
 #include "sim/recording/replay.h"
 #include "tests/golden/golden_runs.h"
 #include "traces/writer.h"
@@ -28,7 +27,7 @@ TEST(Golden, EveryReferenceRunIsStillTheSame) {
     ASSERT_TRUE(report.ok()) << report.status();
     EXPECT_FALSE(report->divergence.has_value())
         << "after step " << report->divergence->step << ": " << report->divergence->description << "\n"
-        << kWhatToDo;
+        << kWhatToDo << "\nIf only the digest differs, raise kDigestVersion first.";
     EXPECT_FALSE(report->result.violation.has_value()) << report->result.violation->evidence;
   }
 }
@@ -48,8 +47,13 @@ TEST(Golden, SeedsGiveTheRecordedDigests) {
 }
 
 TEST(Golden, ReleasedTracesReplayOrNameTheirFirstDifference) {
-  // The runs that a protocol fix has changed, with the last step that is still the same.
-  const std::map<std::string, uint64_t> changed = {};
+  // This is the last step of each run that is still the same. These runs follow earlier rules of the simulator, under
+  // which clients only wrote after the faults, and stopped at their first success.
+  const std::map<std::string, uint64_t> changed = {
+      {"crashes-3eb15a3", 178},    {"crashes-88e9bd0", 171},    {"lossy-3eb15a3", 174}, {"lossy-88e9bd0", 101},
+      {"membership-3eb15a3", 293}, {"membership-88e9bd0", 210}, {"quiet-3eb15a3", 183}, {"quiet-88e9bd0", 183},
+      {"snapshots-3eb15a3", 140},  {"snapshots-88e9bd0", 140},
+  };
   int traces = 0;
   for (const auto& file : std::filesystem::directory_iterator("traces/golden/released")) {
     if (file.path().extension() != ".trace") continue;
@@ -65,10 +69,7 @@ TEST(Golden, ReleasedTracesReplayOrNameTheirFirstDifference) {
     EXPECT_EQ(report->divergence ? report->divergence->step : end.steps(),
               changed.contains(name) ? changed.at(name) : end.steps());
     EXPECT_EQ(report->divergence.has_value(), changed.contains(name));
-    if (!report->divergence && name.ends_with("3eb15a3") && sim::kDigestVersion == 2) {
-      EXPECT_EQ(report->result.digest.low, end.digest_low())
-          << "The same run has another digest: raise kDigestVersion.";
-    }
+    EXPECT_FALSE(report->result.violation.has_value()) << report->result.violation->evidence;
     const auto check = sim::CheckRecordedSteps(file.path());
     ASSERT_TRUE(check.ok()) << check.status();
     EXPECT_EQ(check->steps, end.steps());

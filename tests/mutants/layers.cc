@@ -117,7 +117,6 @@ void RunSeeds(const Hunt& hunt, Report& report) {
   sim::SwarmOptions swarm;
   swarm.stack = StackOf(hunt.layer == Layer::kInvariant ? hunt.runs : hunt.layer);
   swarm.disk_engine = hunt.disk_engine;
-  swarm.revision = sim::kScenarioRevision;
   for (; report.at < hunt.first_seed + hunt.budget; ++report.at) {
     sim::Scenario scenario = sim::DrawScenario(report.at, swarm);
     scenario.steps_max = kStepsMax;

@@ -58,7 +58,7 @@ int Main(const std::vector<std::string>& arguments) {
     const uint64_t seed = first + done;
     CallWriter writer(absl::StrCat(arguments[0], " seed ", seed), seed, mutate);
     sim::Choices choices = sim::Choices::Seeded(seed);
-    sim::Run(sim::DrawScenario(seed, {.stack = *stack}), choices, &writer, checks);
+    sim::Run(sim::DrawScenario(seed, {.stack = *stack, .allows_calm = false}), choices, &writer, checks);
     writer.End();
   }
   return 0;

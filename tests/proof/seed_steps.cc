@@ -38,7 +38,7 @@ int main(int argc, char** argv) {
     }
     lockstep::proof::StepWriter writer(stdout, absl::StrCat(argv[1], " seed ", seed));
     sim::Choices choices = sim::Choices::Seeded(seed);
-    const sim::Scenario scenario = sim::DrawScenario(seed, {.stack = *stack});
+    const sim::Scenario scenario = sim::DrawScenario(seed, {.stack = *stack, .allows_calm = false});
     writer.FitTo(scenario);
     const sim::RunResult result = sim::Run(scenario, choices, &writer, checks);
     if (result.violation.has_value()) {

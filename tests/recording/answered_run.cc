@@ -11,7 +11,7 @@ namespace lockstep::sim {
 
 AnsweredRun RunWithAnswers(uint64_t seed, const std::string& directory, const Checks& checks,
                            std::function<void(traces::proto::Told& told)> plant) {
-  Scenario scenario = DrawScenario(seed, {.stack = Stack::kService});
+  Scenario scenario = DrawScenario(seed, {.stack = Stack::kService, .allows_calm = false});
   Choices choices = Choices::Seeded(seed);
   RecordedRun recording(256 << 20);
   recording.plant = std::move(plant);

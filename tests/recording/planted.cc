@@ -62,7 +62,7 @@ bool ExportFromRecordings(const std::string& directory, const std::vector<std::s
   for (uint64_t seed = 1; seed <= kSeeds && exports < kExports; ++seed) {
     Choices choices = Choices::Seeded(seed);
     RecordedRun run(256 << 20);
-    Run(DrawScenario(seed), choices, &run,
+    Run(DrawScenario(seed, {.allows_calm = false}), choices, &run,
         {.properties = false, .refinement = false, .history = false, .liveness = false});
     absl::StatusOr<Incident> incident = Incident::Open(run.Save(absl::StrCat(directory, "/members")));
     if (!incident.ok()) continue;
@@ -90,7 +90,7 @@ bool ExportFromRecordings(const std::string& directory, const std::vector<std::s
 bool ExportFromRuns(const std::string& directory) {
   int exports = 0;
   for (uint64_t seed = 1; seed <= kSeeds && exports < kExports; ++seed) {
-    const Scenario scenario = DrawScenario(seed);
+    const Scenario scenario = DrawScenario(seed, {.allows_calm = false});
     Choices choices = Choices::Seeded(seed);
     Transcriber transcriber(scenario);
     const RunResult run = Run(scenario, choices, &transcriber);

@@ -69,7 +69,9 @@ TEST(ScheduleTest, WhatHappenedPlaysInTheSimulator) {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     Choices choices = Choices::Seeded(seed);
     RecordedRun recording(256 << 20);
-    lockstep::sim::Run(DrawScenario(seed, {.stack = Stack::kFull, .faults = faults}), choices, &recording);
+    Scenario scenario = DrawScenario(seed, {.stack = Stack::kFull, .faults = faults});
+    scenario.keeps_default_settings = true;
+    lockstep::sim::Run(scenario, choices, &recording);
     const std::vector<std::string> paths = recording.Save(::testing::TempDir() + "/schedule");
     const absl::Status status = Export(paths, DefaultMicros(paths), 1'000'000, /*may_halve=*/true);
     uneventful += absl::IsNotFound(status) ? 1 : 0;

@@ -42,7 +42,7 @@ class Collector : public sim::Observer {
 };
 
 void RunSeed(uint64_t seed, Collector& collector) {
-  const sim::Scenario scenario = sim::DrawScenario(seed);
+  const sim::Scenario scenario = sim::DrawScenario(seed, {.allows_calm = false});
   sim::Choices choices = sim::Choices::Seeded(seed);
   sim::Run(scenario, choices, &collector);
 }

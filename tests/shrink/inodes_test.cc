@@ -25,7 +25,7 @@ constexpr uint64_t kEventsMax = 40;
 
 std::optional<FailingRun> FirstFailure(const Runner& run) {
   for (uint64_t seed = 1; seed <= 2000; ++seed) {
-    const Scenario scenario = DrawScenario(seed, {.stack = Stack::kFull});
+    const Scenario scenario = DrawScenario(seed, {.stack = Stack::kFull, .allows_calm = false});
     Choices choices = Choices::Seeded(seed);
     choices.Record();
     const RunResult result = run(scenario, choices, nullptr, {});

@@ -118,7 +118,7 @@ void Floods::ReadBack(int64_t revision) {
   acknowledged_ = std::max(acknowledged_, revision);
   etcdserverpb::RangeRequest range;
   range.set_key(kLoadKey);
-  if (context_.world.scenario.revision != 0) SendPatiently<etcdserverpb::RangeResponse>(kRange, range);
+  SendPatiently<etcdserverpb::RangeResponse>(kRange, range);
 }
 
 void Floods::EndPatientCall(const runtime::RpcStatus& status) {
