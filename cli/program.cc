@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/campaign/report.h"
-#include "cli/version.h"
 #include "runtime/crc32c.h"
+#include "runtime/version.h"
 #include "sim/recording/build_fingerprint.h"
 
 namespace lockstep::cli {
@@ -36,7 +36,7 @@ uint64_t ExecutableFingerprint() {
 Program Lockstep(std::span<const sim::LinkedStack> stacks, const char* name) {
   const char* command = std::getenv("LOCKSTEP_RUN");
   Program program = {
-      command != nullptr ? ShellWord(command) : name, {kVersion, sim::kBuildFingerprint, nullptr}, false};
+      command != nullptr ? ShellWord(command) : name, {runtime::kVersion, sim::kBuildFingerprint, nullptr}, false};
   if (stacks.empty()) {
     program.stack = sim::AdapterStack().id;
     return program;
@@ -48,8 +48,10 @@ Program Lockstep(std::span<const sim::LinkedStack> stacks, const char* name) {
 
 Program OwnProgram(const std::string& path, sim::Runner run, sim::Stack stack) {
   const std::string name = path.substr(path.rfind('/') + 1);
-  return {
-      ShellWord(path), {absl::StrCat(kVersion, " with ", name), ExecutableFingerprint(), std::move(run)}, true, stack};
+  return {ShellWord(path),
+          {absl::StrCat(runtime::kVersion, " with ", name), ExecutableFingerprint(), std::move(run)},
+          true,
+          stack};
 }
 
 }  // namespace lockstep::cli

@@ -1,4 +1,5 @@
-#include "cli/version.h"
+// The verb `version`.
+#include "runtime/version.h"
 
 #include <cstdio>
 
@@ -11,7 +12,7 @@ namespace lockstep::cli {
 int RunVersion(int argc, char** argv) {
   CLI::App app("Prints the version and the build options.", "lockstep version");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
-  std::printf("lockstep %s (%s, compiler %s)\n", kVersion, LOCKSTEP_BUILD_MODE, __VERSION__);
+  std::printf("lockstep %s (%s, compiler %s)\n", runtime::kVersion, LOCKSTEP_BUILD_MODE, __VERSION__);
   return 0;
 }
 

@@ -19,11 +19,11 @@ class FaultScript {
   // Crashes the process with a loss of power. It restarts soon. If it is down already, its disk still loses power.
   virtual void Crash(std::string_view process) = 0;
   // Kills the process as SIGKILL would, so its files keep what was not synced. It restarts soon.
-  virtual void Kill(std::string_view process);
+  virtual void Kill(std::string_view process) = 0;
   // Stops the process as SIGTERM would. It restarts soon. The run fails if it never exits.
   virtual void Stop(std::string_view process) = 0;
   // Keeps the process from starting within `duration` from now. This does not end it, so call Crash, Kill or Stop next.
-  virtual void KeepDown(std::string_view process, Duration duration);
+  virtual void KeepDown(std::string_view process, Duration duration) = 0;
   virtual void Pause(std::string_view process, Duration duration) = 0;
   // Holds back what `from` sends to `to`. One of the two may be a resource.
   virtual void Cut(std::string_view from, std::string_view to, Duration duration) = 0;

@@ -2,21 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <stdexcept>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-
-namespace lockstep::sim {
-
-// These methods are not pure, so that a subclass that was written for release 0.3.0 still compiles.
-void FaultScript::Kill(std::string_view /*process*/) { throw std::logic_error("this FaultScript must override Kill"); }
-
-void FaultScript::KeepDown(std::string_view /*process*/, Duration /*duration*/) {
-  throw std::logic_error("this FaultScript must override KeepDown");
-}
-
-}  // namespace lockstep::sim
 
 namespace lockstep::sim::app {
 

@@ -199,11 +199,11 @@ void CallingClients::Try(uint32_t client, uint32_t) {
                                  if (world_.over || world_.failed()) return;
                                  if (asked.reads) {
                                    // NotFound is a valid result of a read.
-                                   const bool told = answer.done() || absl::IsNotFound(answer.why);
-                                   const uint64_t result = told ? codec_.DecodeLookup(answer.done(), answer.reply) : 0;
+                                   const bool told = answer.ok() || absl::IsNotFound(answer.why);
+                                   const uint64_t result = told ? codec_.DecodeLookup(answer.ok(), answer.reply) : 0;
                                    return Complete(client, told ? Answer::kOk : Answer::kFailed, result, kNoNode);
                                  }
-                                 if (answer.done()) {
+                                 if (answer.ok()) {
                                    return Complete(client, Answer::kOk, codec_.DecodePlain(asked.payload, answer.reply),
                                                    kNoNode);
                                  }

@@ -144,7 +144,7 @@ class Migration {
 
   std::string StartWrapped() {
     CutPower(disk_, choices_.Bits());
-    if (choices_.Below(2) == 0) disk_.Remove("machine");  // Earlier releases did not write this file.
+    if (choices_.Below(2) == 0) disk_.Remove("machine");  // Older data directories lack this file.
     SoloNode node(laboratory_, disk_);
     const absl::Status status = Start(node, options_, MachineKind::kSessions);
     return absl::IsFailedPrecondition(status) ? "" : Problem("a wrapped machine on a plain one's data", status);

@@ -8,7 +8,7 @@
 namespace lockstep::sim::multi {
 
 Answer AnswerOf(Outcome outcome) {
-  if (outcome == Outcome::kDone) return Answer::kOk;
+  if (outcome == Outcome::kOk) return Answer::kOk;
   return outcome == Outcome::kRefused ? Answer::kFailed : Answer::kUnknown;
 }
 

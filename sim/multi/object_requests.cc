@@ -92,7 +92,7 @@ void ObjectRequests::OnWritten(Operation& operation, const ObjectWriteResult& re
   if (world_.over) return;
   const GroupRecord& group = operation.group();
   const bool deletes = operation.command().argument == 0;
-  if (result.done() && !deletes) {
+  if (result.ok() && !deletes) {
     const Content* const content = Identify(group, result.object);
     if (content != nullptr && content->value != operation.command().argument) {
       context_.Fail("ObjectIntact", group, kNoNode, "a put has reported another object than the one that it wrote");

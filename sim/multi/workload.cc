@@ -143,16 +143,16 @@ void Workload::WriteUnread(GroupRecord& group, size_t program, Done done) {
   const auto check = [this, &group, request, call, begun = world_.now,
                       done = std::move(done)](const lockstep::Answer& answer) {
     if (world_.over) return;
-    context_.Log(0, absl::StrCat("group ", group.id, ": ", call, ": ", answer.done() ? "done" : answer.why.ToString()));
+    context_.Log(0, absl::StrCat("group ", group.id, ": ", call, ": ", answer.ok() ? "done" : answer.why.ToString()));
     const auto is_this = [&request](const auto& entry) { return entry.second == request; };
-    if (answer.done() && std::ranges::none_of(group.executed, is_this)) {
+    if (answer.ok() && std::ranges::none_of(group.executed, is_this)) {
       context_.Fail("Linearizability", group, kNoNode,
                     absl::StrCat(call, " at ", begun / 1000, " ms\nexpected: an entry that executes it, or a failure",
                                  "\nactual:   success with the reply '", absl::CHexEscape(answer.reply),
                                  "', but no replica has executed it. The trace calls the serving replicas group ",
                                  group.checks().id));
     }
-    done(answer.done());
+    done(answer.ok());
   };
   ClientProcess& process = lasting_processes_.try_emplace(program, context_, context_.tuning.caller).first->second;
   process.caller().Call(group.id, client::MultiCaller::CallKind::kPropose, request, check);
@@ -182,8 +182,8 @@ void Workload::BeginOnRegister(ClientProcess& process, const std::shared_ptr<Ope
   const CallKind kind = !reads ? CallKind::kPropose : by_lease ? CallKind::kReadLease : CallKind::kReadLinearizable;
   process.caller().Call(
       group.id, kind, std::move(request), [this, operation, reads, begun = world_.now](const lockstep::Answer& answer) {
-        CheckCall(world_, 0, begun, reads ? "a read" : "a write", answer.done() ? "" : answer.why.ToString());
-        if (!answer.done()) return operation->End(reads ? Answer::kFailed : AnswerOf(answer.outcome), 0, answer.why);
+        CheckCall(world_, 0, begun, reads ? "a read" : "a write", answer.ok() ? "" : answer.why.ToString());
+        if (!answer.ok()) return operation->End(reads ? Answer::kFailed : AnswerOf(answer.outcome), 0, answer.why);
         // The reply to every command is the register's previous value.
         const Command& asked = operation->command();
         const std::optional<uint64_t> value = DecodeRegisterValue(answer.reply);

@@ -62,7 +62,7 @@ void ModelJudge::CheckInvariant(UserMachine& machine) {
 void ModelJudge::Respond(uint32_t client, const Exchange& exchange, Answer answer, uint64_t result) {
   CompletedOperation completed{.client = client, .operation = exchange.operation};
   if (answer == Answer::kOk) {
-    completed.outcome = CompletedOperation::Outcome::kDone;
+    completed.outcome = CompletedOperation::Outcome::kOk;
     completed.reply = answers_[result - 1];
   } else if (answer == Answer::kFailed) {
     completed.outcome = CompletedOperation::Outcome::kRefused;

@@ -47,7 +47,6 @@ struct CompletedOperation {
   std::string reply;  // For a completed operation, this is the reply of Apply, or TextOf(the result of Lookup).
 
   bool ok() const { return outcome == Outcome::kOk; }
-  bool done() const { return ok(); }  // Earlier releases used this name.
 };
 
 // Returns a result of Lookup in the form that a model returns: the text, or the error's code and message.

@@ -33,7 +33,7 @@ class ClosesItsOwn final : public TicketApplication {
       return;
     }
     tickets_[completed.client] = opens ? completed.reply : "";
-    ++(*tally_)[!completed.done() ? "in doubt" : opens ? "opened" : completed.reply];
+    ++(*tally_)[!completed.ok() ? "in doubt" : opens ? "opened" : completed.reply];
   }
 
  private:
