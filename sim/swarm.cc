@@ -371,6 +371,7 @@ void DrawApplication(Choices& choices, const SwarmOptions& options, Scenario& sc
   static constexpr uint32_t kServers[] = {1, 1, 3, 3, 3, 3, 3, 5};
   scenario.servers = scenario.founders = options.servers.value_or(OneOf(choices, kServers));
   scenario.founding_learners = 0;
+  // The servers keep their own election timeout. This short one is only the unit of the simulator's times.
   scenario.election_timeout_micros = 250'000;
   scenario.safety_micros = choices.Between(4'000'000, 10'000'000);
   scenario.liveness_bound_micros = 60'000'000;
@@ -445,20 +446,21 @@ uint32_t DrawSlowServers(Choices& choices, const Scenario& scenario) {
   return static_cast<uint32_t>(choices.Below(1 << kServersMax) << 1);
 }
 
-// Draws hardware that works, but may be slow: syncs of up to 3 s and round trips of up to 600 ms. Where a run has
-// shorter election timeouts than the product's default, these times shrink with them. The core's host has fixed timers,
-// so its hardware stays fast.
+// Draws hardware that works, but may be slow: syncs of up to 3 s and round trips of up to 600 ms. A sync also takes
+// at most 12 election timeouts, or 3 in a run of many groups, and round trips shrink in proportion. The core's host has
+// fixed timers, so its hardware stays fast.
 void DrawSteadySpeeds(Choices& choices, Scenario& scenario) {
   const int64_t election = scenario.election_timeout_micros;
-  const int64_t default_election = scenario.stack == Stack::kMulti ? 1'000'000 : 250'000;
-  const auto scaled = [&](int64_t micros) { return micros * std::min(election, default_election) / default_election; };
+  constexpr int64_t kSyncMicrosMax = 3'000'000;
+  const int64_t timeouts_per_sync_max = scenario.stack == Stack::kMulti ? 3 : 12;
+  const int64_t sync_micros_max = std::min(kSyncMicrosMax, timeouts_per_sync_max * election);
   const uint64_t kind = choices.Below(3);
   if (scenario.has_whole_nodes() && kind != 0) {
-    scenario.steady_sync_micros = DrawSlowness(choices, scaled(3'000'000));
+    scenario.steady_sync_micros = DrawSlowness(choices, sync_micros_max);
     scenario.steady_slow_disks = DrawSlowServers(choices, scenario);
   }
   if (scenario.has_whole_nodes() && kind != 1) {
-    scenario.steady_link_micros = DrawSlowness(choices, scaled(600'000)) / 2;
+    scenario.steady_link_micros = DrawSlowness(choices, sync_micros_max / 5) / 2;
     scenario.steady_far_servers = DrawSlowServers(choices, scenario);
   }
   for (int64_t* const micros : {&scenario.safety_micros, &scenario.fault_interval_micros,
