@@ -28,7 +28,7 @@ sim::CampaignFailure Failure() {
   return failure;
 }
 
-const Program kRun = {"./run", {"0.0.1", 42}, false};
+const Program kRun = {"./run", {"0.0.1", 42, sim::Run}, false};
 
 std::string Folder(const std::string& name) {
   const std::filesystem::path folder = std::filesystem::path(::testing::TempDir()) / name;

@@ -11,7 +11,7 @@
 #include "cli/campaign/report.h"
 #include "runtime/crc32c.h"
 #include "runtime/version.h"
-#include "sim/recording/build_fingerprint.h"
+#include "sim/stacks/build_fingerprint.h"
 
 namespace lockstep::cli {
 namespace {

@@ -145,10 +145,9 @@ std::string WhyNoScenario(const Program& program, const sim::FailingRun& run) {
 sim::FailingRun ShrinkBothWays(sim::FailingRun run, sim::ShrinkOptions options) {
   const Clock::time_point end = options.deadline;
   uint64_t runs = 0;
-  for (const auto& [shrink, parts] : {std::pair(&sim::ShrinkStreams, 4), std::pair(&sim::ShrinkDraws, 2),
-                                      std::pair(&sim::ShrinkStreams, 2), std::pair(&sim::ShrinkDraws, 1)}) {
+  for (const auto& [is_thorough, parts] : {std::pair(false, 4), {true, 2}, {false, 2}, {true, 1}}) {
     options.deadline = Clock::now() + (end - Clock::now()) / parts;
-    run = shrink(run, options);
+    run = is_thorough ? sim::ShrinkDraws(run, options) : sim::ShrinkStreams(run, sim::InfoOf(run.scenario), options);
     runs += run.runs;
   }
   run.runs = runs;
@@ -157,12 +156,13 @@ sim::FailingRun ShrinkBothWays(sim::FailingRun run, sim::ShrinkOptions options) 
 
 // The random search needs hundreds of attempts, so it gets only the time that the coarse one leaves.
 sim::FailingRun ShrinkProcesses(const sim::FailingRun& failing, const sim::ShrinkOptions& options) {
-  const sim::FailingRun coarse = sim::ShrinkCoarsely(failing, options);
+  const sim::StackInfo& stack = sim::InfoOf(failing.scenario);
+  const sim::FailingRun coarse = sim::ShrinkCoarsely(failing, stack, options);
   if (options.Over()) return coarse;
   sim::ShrinkOptions sooner = options;
   sooner.deadline -= (options.deadline - Clock::now()) / 3;
-  const sim::FailingRun searched = sim::ShrinkStreams(coarse, sooner);
-  sim::FailingRun best = sim::ShrinkCoarsely(searched, options);
+  const sim::FailingRun searched = sim::ShrinkStreams(coarse, stack, sooner);
+  sim::FailingRun best = sim::ShrinkCoarsely(searched, stack, options);
   best.runs += coarse.runs + searched.runs;
   return best;
 }

@@ -6,12 +6,13 @@
 #include <utility>
 
 #include "gtest/gtest.h"
+#include "sim/node_runner.h"
 
 namespace lockstep::sim {
 namespace {
 
 CampaignOptions Quiet(uint64_t seeds, uint32_t jobs) {
-  CampaignOptions options;
+  CampaignOptions options{.run = RunCoreOrFull};
   options.seeds = seeds;
   options.jobs = jobs;
   options.twice_every = 4;

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "gtest/gtest.h"
+#include "sim/node_runner.h"
 #include "sim/promises.h"
 #include "sim/run.h"
 #include "sim/swarm.h"
@@ -63,7 +64,7 @@ TEST(DisturbancesTest, ADisturbanceStrikesAloneAndIsFollowedByACheckedQuietPerio
   for (const Fault kind : {Fault::kCrashLeader, Fault::kPause, Fault::kIsolateLeader, Fault::kDiskStall}) {
     for (uint64_t seed = 1; seed <= 5; ++seed) {
       Choices choices = Choices::Seeded(seed);
-      const RunResult result = sim::Run(DisturbedBy(kind), choices);
+      const RunResult result = RunCoreOrFull(DisturbedBy(kind), choices);
       ASSERT_FALSE(result.violation.has_value()) << result.violation->evidence;
       for (const FaultRow& row : FaultTable())
         EXPECT_EQ(result.counters.faults[row.fault] != 0, row.fault == kind) << row.name;
@@ -78,7 +79,7 @@ TEST(DisturbancesTest, ForecastsHoldIfEveryDrawIsZero) {
     Scenario scenario = DisturbedBy(kind);
     scenario.clients = 1;  // With such draws, a client never pauses.
     Choices zeros = Choices::Replay({});
-    const RunResult result = sim::Run(scenario, zeros);
+    const RunResult result = RunCoreOrFull(scenario, zeros);
     EXPECT_FALSE(result.violation.has_value()) << ToString(kind) << ": " << result.violation->evidence;
   }
 }

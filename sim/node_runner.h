@@ -12,7 +12,8 @@ RunResult RunNodes(const ApplicationMaker& make, const Scenario& scenario, Choic
                    const Checks& checks);
 
 // Runs the stacks `core` and `full`. Any other one is reported as the violation UnsupportedStack.
-RunResult RunCoreOrFull(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks);
+RunResult RunCoreOrFull(const Scenario& scenario, Choices& choices, Observer* observer = nullptr,
+                        const Checks& checks = {});
 
 }  // namespace lockstep::sim
 

@@ -119,7 +119,8 @@ struct Checks {
   friend bool operator==(const Checks&, const Checks&) = default;
 };
 
-// Runs `scenario` with `choices` to its end or to the first violation. `observer` may be null.
+// Runs `scenario` with `choices` to its end or to the first violation. `observer` may be null. The stack is `core`,
+// `full` or `service`, so a program that names this function links the key-value store.
 RunResult Run(const Scenario& scenario, Choices& choices, Observer* observer = nullptr, const Checks& checks = {});
 
 }  // namespace lockstep::sim

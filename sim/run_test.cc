@@ -7,6 +7,7 @@
 #include "gtest/gtest.h"
 #include "sim/choices.h"
 #include "sim/history.h"
+#include "sim/node_runner.h"
 #include "sim/scenario.h"
 #include "sim/swarm.h"
 
@@ -21,7 +22,7 @@ Scenario Short() {
 
 RunResult RunSeed(const Scenario& scenario, uint64_t seed, Observer* observer = nullptr) {
   Choices choices = Choices::Seeded(seed);
-  return Run(scenario, choices, observer);
+  return RunCoreOrFull(scenario, choices, observer);
 }
 
 TEST(RunTest, WithoutFaultsEverythingSucceeds) {
@@ -78,9 +79,9 @@ TEST(RunTest, ARecordingIsTheSameRun) {
   const Scenario scenario = DrawScenario(9);
   Choices first = Choices::Seeded(9);
   first.Record();
-  const RunResult recorded = sim::Run(scenario, first);
+  const RunResult recorded = RunCoreOrFull(scenario, first);
   Choices second = Choices::Replay(first.recorded());
-  const RunResult replayed = sim::Run(scenario, second);
+  const RunResult replayed = RunCoreOrFull(scenario, second);
   EXPECT_EQ(recorded.digest, replayed.digest);
   EXPECT_FALSE(second.exhausted());
 }
@@ -89,7 +90,7 @@ TEST(RunTest, TheQuietestAnswersMakeARun) {
   Choices choices = Choices::FromBytes({});
   Scenario scenario = Short();
   scenario.servers = scenario.founders = 1;
-  const RunResult result = sim::Run(scenario, choices);
+  const RunResult result = RunCoreOrFull(scenario, choices);
   EXPECT_FALSE(result.violation.has_value()) << result.violation->evidence;
   EXPECT_TRUE(choices.exhausted());
   EXPECT_GT(result.counters.operations_ok, 0u);
@@ -221,8 +222,8 @@ TEST(RunTest, EachKindOfEventAndMessageIsAnActionOfItsOwn) {
 TEST(RunTest, FewerChecksAreTheSameRun) {
   const Scenario scenario = DrawScenario(7, {.allows_calm = false});
   Choices all = Choices::Seeded(7), none = Choices::Seeded(7);
-  const RunResult checked = sim::Run(scenario, all);
-  const RunResult unchecked = sim::Run(scenario, none, nullptr, {false, false, false, false});
+  const RunResult checked = RunCoreOrFull(scenario, all);
+  const RunResult unchecked = RunCoreOrFull(scenario, none, nullptr, {false, false, false, false});
   EXPECT_EQ(checked.digest, unchecked.digest);
   EXPECT_NE(checked.history, HistoryVerdict::kNotChecked);
   EXPECT_EQ(unchecked.history, HistoryVerdict::kNotChecked);

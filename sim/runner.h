@@ -18,7 +18,8 @@ class World;
 using Runner = std::function<RunResult(const Scenario&, Choices&, Observer*, const Checks&)>;
 using ApplicationMaker = std::function<std::unique_ptr<Application>(World&)>;
 
-// Returns a Runner that runs Stack::kFull scenarios with an application from `make`, and passes all others to Run.
+// Returns a Runner that runs Stack::kFull scenarios with an application from `make`, and passes the others to
+// RunCoreOrFull (node_runner.h).
 Runner RunnerWith(ApplicationMaker make);
 
 }  // namespace lockstep::sim

@@ -27,7 +27,7 @@ struct Scenario {
   bool suspends_lease_holders = false;
 
   // If true, the servers that `durable_every` selects keep their state in RocksDB on their simulated disks. A program
-  // that does not link RocksDB (disk_runner.h) does without.
+  // that does not link RocksDB (table_runner.h) does without.
   bool disk_engine = false;
 
   // The cluster: servers 1..servers exist; the first `founders` form the first configuration, the last

@@ -1,5 +1,5 @@
 // Settings draws the fields of one of the product's structures of options, so that a test can show that each changes
-// some run (member/settings_test.cc). unsimulated_settings.txt lists the fields that do not pass through it.
+// some run (stacks/settings_test.cc). unsimulated_settings.txt lists the fields that do not pass through it.
 #ifndef LOCKSTEP_SIM_SETTINGS_H_
 #define LOCKSTEP_SIM_SETTINGS_H_
 

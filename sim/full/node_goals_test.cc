@@ -9,6 +9,7 @@
 #include "sim/full/goals.h"
 #include "sim/full/log_time_check.h"
 #include "sim/full/removal_check.h"
+#include "sim/node_runner.h"
 #include "sim/run.h"
 #include "sim/scenario.h"
 #include "sim/swarm.h"
@@ -18,7 +19,7 @@ namespace {
 
 RunResult RunOf(const Scenario& scenario) {
   Choices choices = Choices::Seeded(scenario.seed);
-  return Run(scenario, choices);
+  return RunCoreOrFull(scenario, choices);
 }
 
 TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {

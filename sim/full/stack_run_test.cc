@@ -5,6 +5,7 @@
 
 #include "sim/choices.h"
 #include "sim/load_comparison.h"
+#include "sim/node_runner.h"
 #include "sim/run.h"
 #include "sim/scenario.h"
 #include "sim/swarm.h"
@@ -14,7 +15,7 @@ namespace {
 
 RunResult RunOf(const Scenario& scenario, const Checks& checks = {}) {
   Choices choices = Choices::Seeded(scenario.seed);
-  return Run(scenario, choices, nullptr, checks);
+  return RunCoreOrFull(scenario, choices, nullptr, checks);
 }
 
 std::string Text(const RunResult& result) {
@@ -25,7 +26,7 @@ std::string Text(const RunResult& result) {
 void ExpectThatRunsPass(const Scenario& scenario) {
   for (uint64_t offset = 0; offset < 10; ++offset) {
     Choices choices = Choices::Seeded(scenario.seed + offset);
-    EXPECT_EQ(Text(Run(scenario, choices)), "") << "offset " << offset;
+    EXPECT_EQ(Text(RunCoreOrFull(scenario, choices)), "") << "offset " << offset;
   }
 }
 

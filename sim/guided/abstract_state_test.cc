@@ -7,6 +7,7 @@
 
 #include "core/state.h"
 #include "sim/choices.h"
+#include "sim/node_runner.h"
 #include "sim/run.h"
 
 namespace lockstep::sim {
@@ -72,7 +73,7 @@ TEST_F(AbstractStatesTest, ARunHasManySituationsAndTheSameOnesAgain) {
   for (std::set<uint64_t>* set : {&first, &second}) {
     Choices choices = Choices::Seeded(7);
     AbstractStates observer([set](uint64_t situation) { set->insert(situation); });
-    sim::Run(Scenario(), choices, &observer);
+    RunCoreOrFull(Scenario(), choices, &observer);
   }
   EXPECT_GT(first.size(), 20u);
   EXPECT_EQ(first, second);

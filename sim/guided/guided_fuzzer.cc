@@ -11,7 +11,7 @@
 #include "core/fingerprint.h"
 #include "sim/guided/abstract_state.h"
 #include "sim/guided/guided_choices.h"
-#include "sim/recording/build_fingerprint.h"
+#include "sim/node_runner.h"
 #include "sim/recording/record.h"
 #include "sim/run.h"
 #include "sim/swarm.h"
@@ -56,7 +56,8 @@ void Count(const RunResult& result) {
 [[noreturn]] void Report(const Scenario& scenario, std::span<const uint8_t> bytes, const Violation& violation) {
   GuidedChoices source(bytes);
   const std::string path = traces + "/guided-" + std::to_string(source.seed()) + ".trace";
-  const auto recorded = RecordRun(scenario, Choices::FromSource(source), {kProgramVersion, kBuildFingerprint}, path);
+  const auto recorded =
+      RecordRun(scenario, Choices::FromSource(source), {.version = kProgramVersion, .run = RunCoreOrFull}, path);
   std::printf("\n%s broken at step %llu: %s\n", violation.property.c_str(),
               static_cast<unsigned long long>(violation.step), violation.evidence.c_str());
   if (recorded.ok()) {
@@ -93,7 +94,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   scenario.disk_engine = false;  // This program does not link RocksDB.
   Choices choices = Choices::FromSource(source);
   AbstractStates states([](uint64_t situation) { situations[situation % kCounters] = 1; });
-  const RunResult result = Run(scenario, choices, &states);
+  const RunResult result = RunCoreOrFull(scenario, choices, &states);
   Count(result);
   if (result.violation.has_value()) Report(scenario, bytes, *result.violation);
   return 0;

@@ -21,8 +21,8 @@ namespace lockstep::sim {
 // Who records.
 struct Program {
   std::string version;
-  uint64_t build = 0;  // build_fingerprint.h
-  Runner run = Run;
+  uint64_t build = 0;  // This is the fingerprint of the program's sources, or 0 if it has none.
+  Runner run;
   std::optional<traces::proto::Adapter> adapter = {};  // This is set if `run` runs an adapter.
 };
 

@@ -46,12 +46,12 @@ std::string FailureName(const traces::proto::Violation& violation);
 // Errors: those of traces::ReadSummary and of a scenario's FromProto, with the place.
 absl::StatusOr<Replayable> LoadTrace(const std::string& path);
 
-// Who runs it, and who wants to see it while it happens; each of these may be empty.
+// Who runs it, and who wants to see it while it happens; all but `run` may be empty.
 struct ReplayView {
   std::function<void(const traces::proto::Record&)> record;  // Each happening, and the end.
   std::function<void(const State&)> state;                   // After the record of a start or step.
   Observer* observer = nullptr;                              // Starts, crashes and steps.
-  Runner run = Run;
+  Runner run;
   uint32_t alignment = 0;  // See alignment.h.
 };
 

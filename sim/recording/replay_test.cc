@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "sim/node_runner.h"
 #include "sim/recording/alignment.h"
 #include "sim/recording/record.h"
 #include "traces/reader.h"
@@ -40,7 +41,8 @@ Scenario Failing() {
 std::string PathOf(const std::string& name) { return ::testing::TempDir() + "/" + name; }
 
 RunResult Recorded(const Scenario& scenario, const std::string& path, uint64_t seed = 5) {
-  const absl::StatusOr<RunResult> result = RecordRun(scenario, Choices::Seeded(seed), {"0.0.1", 42}, path);
+  const absl::StatusOr<RunResult> result =
+      RecordRun(scenario, Choices::Seeded(seed), {"0.0.1", 42, RunCoreOrFull}, path);
   EXPECT_TRUE(result.ok()) << result.status();
   return result.ok() ? *result : RunResult();
 }
@@ -49,7 +51,7 @@ ReplayReport Replayed(const std::string& path) {
   const absl::StatusOr<Replayable> replayable = LoadTrace(path);
   EXPECT_TRUE(replayable.ok()) << replayable.status();
   if (!replayable.ok()) return {};
-  const absl::StatusOr<ReplayReport> report = Replay(*replayable, {});
+  const absl::StatusOr<ReplayReport> report = Replay(*replayable, {.run = RunCoreOrFull});
   EXPECT_TRUE(report.ok()) << report.status();
   return report.ok() ? *report : ReplayReport();
 }
@@ -70,7 +72,7 @@ void Rewrite(const std::string& from, const std::string& to, const std::function
 
 TEST(Replay, RecordingChangesNothing) {
   Choices choices = Choices::Seeded(5);
-  const RunResult plain = sim::Run(Small(), choices);
+  const RunResult plain = RunCoreOrFull(Small(), choices);
   const RunResult recorded = Recorded(Small(), PathOf("plain.trace"));
   EXPECT_EQ(plain.digest, recorded.digest);
   EXPECT_EQ(plain.steps, recorded.steps);
@@ -181,7 +183,7 @@ TEST(Replay, ViewsSeeEveryHappeningAndState) {
   uint64_t starts = 0;
   uint64_t states = 0;
   bool ended = false;
-  ReplayView view;
+  ReplayView view{.run = RunCoreOrFull};
   view.record = [&](const traces::proto::Record& record) {
     steps += record.has_step() ? 1 : 0;
     starts += record.has_start() ? 1 : 0;
@@ -249,16 +251,18 @@ TEST(Record, ASuccessfulWriteIsNamedByTheNoteOfACommittedRequest) {
       EXPECT_THAT(committed,
                   testing::Contains(absl::StrCat("operation ", call.sequence(), " of client ", call.client())));
     };
-    const auto recorded = RecordRun(scenario, Choices::Seeded(5), {"0.0.1", 42}, PathOf("named.trace"), check);
+    const auto recorded =
+        RecordRun(scenario, Choices::Seeded(5), {"0.0.1", 42, RunCoreOrFull}, PathOf("named.trace"), check);
     ASSERT_TRUE(recorded.ok()) << recorded.status();
     EXPECT_GT(writes, 5);
     Choices choices = Choices::Seeded(5);
-    EXPECT_EQ(sim::Run(scenario, choices).digest, recorded->digest);
+    EXPECT_EQ(RunCoreOrFull(scenario, choices).digest, recorded->digest);
   }
 }
 
 TEST(Record, AFolderThatDoesNotExistIsAnError) {
-  const auto result = RecordRun(Small(), Choices::Seeded(1), {"0.0.1", 42}, PathOf("no/such/folder/x.trace"));
+  const auto result =
+      RecordRun(Small(), Choices::Seeded(1), {"0.0.1", 42, RunCoreOrFull}, PathOf("no/such/folder/x.trace"));
   ASSERT_FALSE(result.ok());
   EXPECT_THAT(std::string(result.status().message()), HasSubstr("no/such/folder"));
 }

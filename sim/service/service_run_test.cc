@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "sim/choices.h"
-#include "sim/disk_runner.h"
 #include "sim/observer.h"
 #include "sim/run.h"
 #include "sim/scenario.h"
+#include "sim/service/disk_runner.h"
 #include "sim/service/goals.h"
 #include "sim/swarm.h"
 

@@ -12,7 +12,6 @@
 #include "sim/application_run.h"
 #include "sim/shrink/events.h"
 #include "sim/shrink/parallel.h"
-#include "sim/stacks/stacks.h"
 #include "sim/stream_replay.h"
 
 namespace lockstep::sim {
@@ -20,8 +19,8 @@ namespace {
 
 class CoarseShrinker {
  public:
-  CoarseShrinker(const FailingRun& failing, const ShrinkOptions& options)
-      : options_(options), original_(failing), best_(failing) {}
+  CoarseShrinker(const FailingRun& failing, const StackInfo& stack, const ShrinkOptions& options)
+      : stack_(stack), options_(options), original_(failing), best_(failing) {}
 
   FailingRun Shrink() {
     Restart();
@@ -145,7 +144,7 @@ class CoarseShrinker {
   // An application's clients are processes. In the other stacks, a run's first draws choose its kinds of clients.
   void CutClients() {
     std::vector<Cut> cuts;
-    const bool is_application = InfoOf(plan_.scenario).runs_users_program;
+    const bool is_application = stack_.runs_users_program;
     if (!is_application && plan_.scenario.clients > 1) cuts.emplace_back([](Plan& plan) { plan.scenario.clients = 1; });
     for (size_t i = 0; i < plan_.draws.size(); ++i) {
       const LabelledDraw& draw = plan_.draws[i];
@@ -173,6 +172,7 @@ class CoarseShrinker {
     TryHalves(cuts);
   }
 
+  const StackInfo& stack_;
   const ShrinkOptions& options_;
   const FailingRun& original_;
   FailingRun best_;
@@ -187,8 +187,8 @@ class CoarseShrinker {
 
 }  // namespace
 
-FailingRun ShrinkCoarsely(const FailingRun& failing, const ShrinkOptions& options) {
-  return CoarseShrinker(failing, options).Shrink();
+FailingRun ShrinkCoarsely(const FailingRun& failing, const StackInfo& stack, const ShrinkOptions& options) {
+  return CoarseShrinker(failing, stack, options).Shrink();
 }
 
 }  // namespace lockstep::sim

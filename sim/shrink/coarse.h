@@ -6,11 +6,12 @@
 
 #include "sim/shrink/draws.h"
 #include "sim/shrink/shrinker.h"
+#include "sim/stack_info.h"
 
 namespace lockstep::sim {
 
-// Returns a run that violates the same property as `failing`.
-FailingRun ShrinkCoarsely(const FailingRun& failing, const ShrinkOptions& options);
+// Returns a run that violates the same property as `failing`, which is a run of `stack`.
+FailingRun ShrinkCoarsely(const FailingRun& failing, const StackInfo& stack, const ShrinkOptions& options);
 
 }  // namespace lockstep::sim
 

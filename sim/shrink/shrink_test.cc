@@ -8,6 +8,7 @@
 
 #include "core/check.h"
 #include "gtest/gtest.h"
+#include "sim/node_runner.h"
 #include "sim/run.h"
 #include "sim/script/player.h"
 #include "sim/script/script.h"
@@ -124,7 +125,7 @@ TEST(TranscriberTest, ARunWrittenDownGoesTheSameWay) {
     scenario.safety_micros /= 4;
     Choices choices = Choices::Seeded(seed);
     Transcriber transcriber(scenario);
-    const RunResult run = sim::Run(scenario, choices, &transcriber);
+    const RunResult run = RunCoreOrFull(scenario, choices, &transcriber);
     ASSERT_FALSE(run.violation.has_value());
     Script script = transcriber.TakeScript();
     script.name = "seed";
@@ -159,10 +160,9 @@ TEST(ShrinkDrawsTest, PartsAndDrawsGo) {
   scenario.liveness_bound_micros = 1;
   Choices choices = Choices::Seeded(3);
   choices.Record();
-  const RunResult run = sim::Run(scenario, choices);
+  const RunResult run = RunCoreOrFull(scenario, choices);
   ASSERT_TRUE(run.violation.has_value());
-  ShrinkOptions options;
-  options.jobs = 2;
+  const ShrinkOptions options{.jobs = 2, .run = RunCoreOrFull};
   const FailingRun failing{scenario, choices.recorded(), *run.violation, run.steps, EventsOf(run), 0};
   const FailingRun shrunk = ShrinkDraws(failing, options);
   EXPECT_EQ(shrunk.violation.property, run.violation->property);
@@ -171,7 +171,7 @@ TEST(ShrinkDrawsTest, PartsAndDrawsGo) {
   EXPECT_EQ(shrunk.scenario.clients, 1u);
   // It is a run: made again, it fails again.
   Choices again = Choices::Replay(shrunk.draws);
-  const RunResult result = sim::Run(shrunk.scenario, again);
+  const RunResult result = RunCoreOrFull(shrunk.scenario, again);
   ASSERT_TRUE(result.violation.has_value());
   EXPECT_EQ(result.steps, shrunk.steps);
 }

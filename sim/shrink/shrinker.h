@@ -34,7 +34,7 @@ struct ShrinkOptions {
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
   const std::atomic<bool>* stop = nullptr;              // Once set, the best so far is the answer. May be null.
   std::function<void(const ShrinkProgress&)> progress;  // Called now and then from the caller's thread. May be empty.
-  Runner run = Run;
+  Runner run;                                           // Only the shrinker of lines does without.
 
   bool Over() const {
     return (stop != nullptr && stop->load(std::memory_order_relaxed)) || std::chrono::steady_clock::now() >= deadline;

@@ -8,7 +8,6 @@
 
 #include "sim/shrink/events.h"
 #include "sim/shrink/parallel.h"
-#include "sim/stacks/stacks.h"
 #include "sim/stream_replay.h"
 
 namespace lockstep::sim {
@@ -90,12 +89,13 @@ std::optional<Candidate> RunCandidate(const FailingRun& like, Choices choices, c
                    choices.labelled()};
 }
 
-std::optional<Candidate> TryRemoval(Candidate candidate, uint64_t attempt, const Checks& checks, const Runner& run) {
+std::optional<Candidate> TryRemoval(Candidate candidate, uint64_t attempt, const StackInfo& stack, const Checks& checks,
+                                    const Runner& run) {
   Choices random = Choices::Seeded(attempt);
   kRemovals[attempt % kRemovals.size()](random, candidate);
   candidate.run.scenario.steps_max = candidate.run.steps * 3 / 2 + 1;
   // An application's mistake is often easy to hit again, and sooner, under the faults that are left.
-  if (InfoOf(candidate.run.scenario).runs_users_program && random.Below(3) == 0) {
+  if (stack.runs_users_program && random.Below(3) == 0) {
     return RunCandidate(candidate.run, Choices::Seeded(random.Bits()), checks, run);
   }
   StreamReplay source(candidate.draws, random.Below(2) == 0 ? 0 : random.Below(StreamReplay::kAlignments));
@@ -104,7 +104,7 @@ std::optional<Candidate> TryRemoval(Candidate candidate, uint64_t attempt, const
 
 }  // namespace
 
-FailingRun ShrinkStreams(const FailingRun& failing, const ShrinkOptions& options) {
+FailingRun ShrinkStreams(const FailingRun& failing, const StackInfo& stack, const ShrinkOptions& options) {
   Checks checks{.heals = false};
   std::optional<Candidate> current = RunCandidate(failing, Choices::Replay(failing.draws), checks, options.run);
   checks.heals = !current.has_value();
@@ -117,7 +117,7 @@ FailingRun ShrinkStreams(const FailingRun& failing, const ShrinkOptions& options
        !options.Over() && runs < std::min(options.runs_max, last_success + kFruitlessAttemptsMax);) {
     std::vector<std::optional<Candidate>> results(options.jobs);
     FirstThat(results.size(), options.jobs, [&](size_t i) {
-      results[i] = TryRemoval(*current, runs + i, checks, options.run);
+      results[i] = TryRemoval(*current, runs + i, stack, checks, options.run);
       return false;
     });
     runs += results.size();

@@ -6,11 +6,13 @@
 
 #include "sim/shrink/draws.h"
 #include "sim/shrink/shrinker.h"
+#include "sim/stack_info.h"
 
 namespace lockstep::sim {
 
-// Returns the simplest run found that violates the same property as `failing`. It has at most as many events.
-FailingRun ShrinkStreams(const FailingRun& failing, const ShrinkOptions& options);
+// Returns the simplest run found that violates the same property as `failing`, which is a run of `stack`. It has at
+// most as many events.
+FailingRun ShrinkStreams(const FailingRun& failing, const StackInfo& stack, const ShrinkOptions& options);
 
 }  // namespace lockstep::sim
 

@@ -2,10 +2,10 @@
 
 #include <array>
 
-#include "sim/disk_runner.h"
 #include "sim/member/simulation.h"
 #include "sim/multi/simulation.h"
 #include "sim/node_runner.h"
+#include "sim/service/disk_runner.h"
 #include "sim/stacks/stacks.h"
 #include "sim/table_runner.h"
 

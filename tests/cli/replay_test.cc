@@ -38,7 +38,7 @@ sim::Scenario Failing() {
 
 std::string Trace(const std::string& name, const sim::Scenario& scenario) {
   const std::string path = FreshFolder(name) + "/a.trace";
-  const auto result = sim::RecordRun(scenario, sim::Choices::Seeded(9), {"0.0.1", 42}, path);
+  const auto result = sim::RecordRun(scenario, sim::Choices::Seeded(9), {"0.0.1", 42, sim::Run}, path);
   EXPECT_TRUE(result.ok()) << result.status();
   return path;
 }

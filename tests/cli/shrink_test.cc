@@ -23,7 +23,7 @@ std::string FailingTrace(const std::string& name) {
   scenario.fault_ppm[sim::Fault::kLoss] = 50'000;
   scenario.liveness_bound_micros = 1;
   const std::string path = FreshFolder(name) + "/a.trace";
-  const auto result = sim::RecordRun(scenario, sim::Choices::Seeded(9), {"0.0.1", 42}, path);
+  const auto result = sim::RecordRun(scenario, sim::Choices::Seeded(9), {"0.0.1", 42, sim::Run}, path);
   EXPECT_TRUE(result.ok()) << result.status();
   EXPECT_TRUE(result->violation.has_value());
   return path;
@@ -70,7 +70,7 @@ TEST(Shrink, ARunThatDoesNotFailIsRefused) {
   sim::Scenario scenario;
   scenario.safety_micros = 200'000;
   const std::string path = FreshFolder("good") + "/a.trace";
-  ASSERT_TRUE(sim::RecordRun(scenario, sim::Choices::Seeded(9), {"0.0.1", 42}, path).ok());
+  ASSERT_TRUE(sim::RecordRun(scenario, sim::Choices::Seeded(9), {"0.0.1", 42, sim::Run}, path).ok());
   const ProgramOutcome outcome = RunProgram({"shrink", path});
   EXPECT_EQ(outcome.status, 2);
   EXPECT_THAT(outcome.err, HasSubstr("does not fail"));

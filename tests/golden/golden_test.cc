@@ -23,7 +23,7 @@ TEST(Golden, EveryReferenceRunIsStillTheSame) {
     const auto replayable = sim::LoadTrace(PathOf(run));
     ASSERT_TRUE(replayable.ok()) << replayable.status() << "\n" << kWhatToDo;
     EXPECT_EQ(replayable->scenario, run.scenario) << kWhatToDo;
-    const auto report = sim::Replay(*replayable, {});
+    const auto report = sim::Replay(*replayable, {.run = sim::Run});
     ASSERT_TRUE(report.ok()) << report.status();
     EXPECT_FALSE(report->divergence.has_value())
         << "after step " << report->divergence->step << ": " << report->divergence->description << "\n"
@@ -64,7 +64,7 @@ TEST(Golden, ReleasedTracesReplayOrNameTheirFirstDifference) {
     ASSERT_TRUE(replayable.ok()) << replayable.status();
     const traces::proto::End& end = replayable->trace.end;
     EXPECT_EQ(end.digest_version(), 0u) << "A released trace was recorded again.";
-    const auto report = sim::Replay(*replayable, {});
+    const auto report = sim::Replay(*replayable, {.run = sim::Run});
     ASSERT_TRUE(report.ok()) << report.status();
     EXPECT_EQ(report->divergence ? report->divergence->step : end.steps(),
               changed.contains(name) ? changed.at(name) : end.steps());

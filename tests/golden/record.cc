@@ -15,8 +15,8 @@ int main(int argc, char** argv) {
   for (const lockstep::tests::GoldenRun& run : lockstep::tests::GoldenRuns()) {
     const std::string path = std::string(argv[1]) + "/" + run.name + ".trace";
     // Neither version nor build: the files shall change only when behaviour does.
-    const auto result =
-        lockstep::sim::RecordRun(run.scenario, lockstep::sim::Choices::Seeded(run.scenario.seed), {"golden", 0}, path);
+    const auto result = lockstep::sim::RecordRun(run.scenario, lockstep::sim::Choices::Seeded(run.scenario.seed),
+                                                 {"golden", 0, lockstep::sim::Run}, path);
     if (!result.ok()) {
       std::fprintf(stderr, "record: %s\n", std::string(result.status().message()).c_str());
       return 1;

@@ -2,8 +2,8 @@
 // key-value service (sim/service) use kvsm/disk for that, and simulations of whole nodes (sim/full) use DiskTables.
 //
 // This header is separate from run.h, so that only the programs that need RocksDB link it.
-#ifndef LOCKSTEP_SIM_DISK_RUNNER_H_
-#define LOCKSTEP_SIM_DISK_RUNNER_H_
+#ifndef LOCKSTEP_SIM_SERVICE_DISK_RUNNER_H_
+#define LOCKSTEP_SIM_SERVICE_DISK_RUNNER_H_
 
 #include "sim/run.h"
 
@@ -15,4 +15,4 @@ RunResult RunWithDiskEngine(const Scenario& scenario, Choices& choices, Observer
 
 }  // namespace lockstep::sim
 
-#endif  // LOCKSTEP_SIM_DISK_RUNNER_H_
+#endif  // LOCKSTEP_SIM_SERVICE_DISK_RUNNER_H_

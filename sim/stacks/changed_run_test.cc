@@ -8,6 +8,7 @@
 #include "sim/shrink/events.h"
 #include "sim/shrink/streams.h"
 #include "sim/stacks/any_stack.h"
+#include "sim/stacks/stacks.h"
 #include "sim/swarm.h"
 
 namespace lockstep::sim {
@@ -56,7 +57,7 @@ TEST(ChangedRunTest, AFailureOfProcessesShrinksAndReplays) {
     choices.Record();
     const RunResult first = RunAndForbidCrashes(scenario, choices, nullptr, {.heals = false});
     const FailingRun failing{scenario, choices.recorded(), first.violation.value(), first.steps, EventsOf(first)};
-    const FailingRun small = ShrinkStreams(failing, {.runs_max = 70, .run = RunAndForbidCrashes});
+    const FailingRun small = ShrinkStreams(failing, InfoOf(stack), {.runs_max = 70, .run = RunAndForbidCrashes});
     EXPECT_LT(small.events, failing.events / 4);
     Choices again = Choices::Replay(small.draws);
     EXPECT_EQ(RunAndForbidCrashes(small.scenario, again, nullptr, {.heals = false}).violation.value().step,

@@ -17,7 +17,7 @@
 #include "sim/stacks/any_stack.h"
 #include "sim/swarm.h"
 
-namespace lockstep::sim::member {
+namespace lockstep::sim {
 namespace {
 
 using Names = std::set<std::string, std::less<>>;
@@ -138,4 +138,4 @@ TEST(SettingsTest, FindsALimitThatIsNeverMetAndOneThatIsNeverDrawn) {
 }
 
 }  // namespace
-}  // namespace lockstep::sim::member
+}  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-#include "sim/disk_runner.h"
+#include "sim/service/disk_runner.h"
 
 #include "sim/service/disk_application.h"
 #include "sim/table_runner.h"
