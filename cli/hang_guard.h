@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_CLI_HANG_GUARD_H_
 #define LOCKSTEP_CLI_HANG_GUARD_H_
 
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::cli {
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "sim/observer.h"
 
 namespace lockstep::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "cli/coverage_table.h"
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::cli {
 

@@ -19,7 +19,7 @@
 #include <string>
 
 #include "sim/own/modelled_application.h"
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::sim {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "sim/recording/record.h"
-#include "sim/runner.h"
+#include "sim/run.h"
 #include "sim/stacks/stacks.h"
 
 namespace lockstep::cli {

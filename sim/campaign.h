@@ -19,7 +19,6 @@
 
 #include "sim/faults.h"
 #include "sim/run.h"
-#include "sim/runner.h"
 #include "sim/scenario.h"
 #include "sim/swarm.h"
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "sim/observer.h"
 
 namespace lockstep::sim {
 namespace {

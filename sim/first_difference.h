@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::sim {
 

@@ -1,7 +1,6 @@
 #include "sim/node_runner.h"
 
 #include <memory>
-#include <utility>
 
 #include "sim/core/core_cluster.h"
 #include "sim/full/application.h"
@@ -29,14 +28,6 @@ RunResult RunCoreOrFull(const Scenario& scenario, Choices& choices, Observer* ob
   World world(scenario, choices, observer, checks);
   const std::unique_ptr<Cluster> cluster = MakeCoreCluster(world);
   return Simulation(world, *cluster).Run();
-}
-
-Runner RunnerWith(ApplicationMaker make) {
-  return
-      [make = std::move(make)](const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
-        if (scenario.stack != Stack::kFull) return RunCoreOrFull(scenario, choices, observer, checks);
-        return RunNodes(make, scenario, choices, observer, checks);
-      };
 }
 
 }  // namespace lockstep::sim

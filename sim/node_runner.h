@@ -3,9 +3,17 @@
 #ifndef LOCKSTEP_SIM_NODE_RUNNER_H_
 #define LOCKSTEP_SIM_NODE_RUNNER_H_
 
-#include "sim/runner.h"
+#include <functional>
+#include <memory>
+
+#include "sim/run.h"
 
 namespace lockstep::sim {
+
+class Application;
+class World;
+
+using ApplicationMaker = std::function<std::unique_ptr<Application>(World&)>;
 
 // Runs whole nodes with the application from `make`.
 RunResult RunNodes(const ApplicationMaker& make, const Scenario& scenario, Choices& choices, Observer* observer,

@@ -8,18 +8,24 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
+#include "core/effect.h"
 #include "core/fingerprint.h"
+#include "core/input.h"
+#include "core/log.h"
 #include "sim/choices.h"
 #include "sim/faults.h"
-#include "sim/observer.h"
 #include "sim/scenario.h"
 
 namespace lockstep::sim {
+
+class Observer;
 
 struct Violation {
   std::string property;  // "ElectionSafety", "Linearizability", "Liveness", …
@@ -118,6 +124,10 @@ struct Checks {
 
   friend bool operator==(const Checks&, const Checks&) = default;
 };
+
+// A Runner runs one scenario. It is either Run, or a function that runs a user's application, and is thread-safe.
+// Campaigns, recording, replay and shrinking take a Runner, so they do not depend on the application.
+using Runner = std::function<RunResult(const Scenario&, Choices&, Observer*, const Checks&)>;
 
 // Runs `scenario` with `choices` to its end or to the first violation. `observer` may be null. The stack is `core`,
 // `full` or `service`, so a program that names this function links the key-value store.

@@ -3,6 +3,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "sim/observer.h"
 #include "sim/run.h"
 
 namespace lockstep::sim {

@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_SIM_TABLE_RUNNER_H_
 #define LOCKSTEP_SIM_TABLE_RUNNER_H_
 
-#include "sim/runner.h"
+#include "sim/node_runner.h"
 
 namespace lockstep::sim {
 

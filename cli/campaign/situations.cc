@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "sim/application_run.h"
+#include "sim/observer.h"
 #include "sim/stacks/stacks.h"
 #include "sim/swarm.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cli/coverage_table.h"
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::cli {
 

@@ -6,7 +6,7 @@
 #define LOCKSTEP_CLI_ISOLATION_ISOLATED_RUNNER_H_
 
 #include "cli/isolation/worker_process.h"
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::cli {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "sim/adapter/adapter.h"
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::sim::adapter {
 

@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "server/embed/server.h"
 #include "sim/application/fault_script.h"
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::sim {
 

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "sim/observer.h"
 
 namespace absl {
 ABSL_NAMESPACE_BEGIN

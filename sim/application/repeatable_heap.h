@@ -10,7 +10,7 @@
 #include <array>
 #include <cstddef>
 
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::sim::app {
 

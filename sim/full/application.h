@@ -119,8 +119,6 @@ class Application {
   virtual Conversation* conversation() { return nullptr; }
   // The process on this server has ended.
   virtual void Ended(uint32_t /*server*/) {}
-  // The run is over, and this object is about to be destroyed.
-  virtual void OnRunEnded() {}
   // A kCall event has found no process, or the one it found has ended before it was heard.
   virtual void Refuse(uint64_t /*argument*/) {}
   // Opens the state that a replica left on a copy of its disk, for checks. Null means that it is a FileMachine's.

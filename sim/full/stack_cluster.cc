@@ -56,8 +56,6 @@ class StackCluster final : public Cluster {
     workload_ = clients_.get();
   }
 
-  ~StackCluster() override { application_->OnRunEnded(); }
-
   Servers& servers() override { return servers_; }
   Wires& wires() override { return wires_; }
   Workload* workload() override { return workload_; }

@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "sim/multi/goals.h"
 #include "sim/multi/simulation.h"
+#include "sim/observer.h"
 #include "sim/swarm.h"
 
 namespace lockstep::sim::multi {

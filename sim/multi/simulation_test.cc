@@ -5,6 +5,7 @@
 
 #include "gtest/gtest.h"
 #include "sim/multi/goals.h"
+#include "sim/observer.h"
 #include "sim/swarm.h"
 
 namespace lockstep::sim::multi {

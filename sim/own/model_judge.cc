@@ -91,7 +91,7 @@ Operation ModelJudge::Draw(Wish wish) {
 
 Conversation::Asked ModelJudge::Begin(uint32_t client, uint64_t sequence, Wish wish) {
   Exchange exchange;
-  drawing_client_ = client;
+  application_.drawing_client_ = client;
   exchange.operation = Draw(wish);
   exchange.sequence = sequence;
   if (last_ != 0) exchange.asked_after = exchanges_[last_ - 1].carried.command.index;

@@ -44,16 +44,14 @@ class ModelJudge final : public Conversation, public SessionCodec {
 
   World& world() { return world_; }
   StateImages& images() { return images_; }
+  const StateImages& images() const { return images_; }
   // Returns the context for a state machine that the simulator uses only for checks, and that runs on no simulated
   // node. Examples are the BatchingReplica's machine, and one that is opened to inspect a server's disk.
   MachineContext ContextOutsideNodes();
   // Calls the application's MakeMachine. The result may be null.
   std::unique_ptr<runtime::StateMachine> MakeMemoryMachine(NodeId node);
-  // Destroys the BatchingReplica, whose state machine may refer to data members of the application.
-  void DestroyMachines() { batching_.reset(); }
 
   // ---- Clients ----
-  uint32_t drawing_client() const { return drawing_client_; }
   Asked Begin(uint32_t client, uint64_t sequence, Wish wish) override;
   void End(uint32_t client, Answer answer, uint64_t result, NodeId node) override;
   void Finish() override {}
@@ -120,7 +118,6 @@ class ModelJudge final : public Conversation, public SessionCodec {
   Payload last_ = 0;        // Identifies the latest command that any node has applied.
   Payload last_equal_ = 0;  // Identifies the latest command after which two nodes had equal states.
   bool failed_ = false;
-  uint32_t drawing_client_ = 0;
   StateImages images_;
   // The BatchingReplica is created when the first command is applied. The pointer is null if the application has no
   // in-memory state machine.

@@ -18,8 +18,7 @@
 #include "runtime/driver/outcome.h"
 #include "runtime/machine/state_machine.h"
 #include "sim/choices.h"
-#include "sim/full/application.h"
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::sim {
 
@@ -56,17 +55,17 @@ std::string TextOf(const absl::StatusOr<std::string>& answer);
 //   std::string Apply(const Operation& operation);
 // For a command, it changes its state as the state machine should, and returns the expected reply. For a query, it
 // changes nothing, and returns the expected result of Lookup, formatted as by TextOf.
-template <typename State>
-concept ModelState = std::copy_constructible<State> && requires(State state, const Operation& operation) {
+template <typename T>
+concept ModelState = std::copy_constructible<T> && requires(T state, const Operation& operation) {
   { state.Apply(operation) } -> std::convertible_to<std::string>;
 };
 
 // Model holds a model of any type.
 class Model {
  public:
-  template <typename State>
-  requires(!std::same_as<State, Model> && ModelState<State>)
-      Model(State state)  // NOLINT(google-explicit-constructor): `return MyModel();` makes one.
+  template <typename T>
+  requires(!std::same_as<T, Model> && ModelState<T>)
+      Model(T state)  // NOLINT(google-explicit-constructor): `return MyModel();` makes one.
       : apply_([state = std::move(state)](const Operation& operation) mutable { return state.Apply(operation); }) {}
 
   std::string Apply(const Operation& operation) { return apply_(operation); }
@@ -75,12 +74,14 @@ class Model {
   std::function<std::string(const Operation&)> apply_;
 };
 
-class ModelJudge;
+struct ServerDisk;
 
 // Each run works on its own copy of the application, so the members of a derived class belong to one run and need no
 // lock. The methods must be deterministic: they may depend only on their arguments and on those members.
-class ModelledApplication : public Application {
+class ModelledApplication {
  public:
+  virtual ~ModelledApplication() = default;
+
   // ---- Required methods ----
 
   // Returns an in-memory state machine in its initial state. An application whose state is always on disk overrides
@@ -94,8 +95,8 @@ class ModelledApplication : public Application {
 
   // ---- Optional methods ----
 
-  // Opens a state machine that keeps its state on a server's disk, which outlives the server's restarts
-  // (lockstep/sim_disk.h). Returning an error makes the server's start fail.
+  // Opens a state machine that keeps its state on a server's disk, which outlives the server's restarts. Pass `disk` to
+  // SimulatedTablesOptions (lockstep/sim_disk.h). Returning an error makes the server's start fail.
   //
   // If you also override MakeMachine, some or all servers call this method in a third of the runs, and fall back to
   // MakeMachine if it returns null. If you do not, every server calls this method, and it must not return null.
@@ -107,41 +108,27 @@ class ModelledApplication : public Application {
   virtual void OnOperationCompleted(const CompletedOperation& /*completed*/) {}
   // Within Draw, returns the client whose operation is being generated. Clients are numbered from 0, and each has at
   // most one pending operation.
-  uint32_t drawing_client() const;
+  uint32_t drawing_client() const { return drawing_client_; }
   // Returns a human-readable description of the operation.
   virtual std::string Describe(const Operation& operation);
   // Override this to check your own invariants on the state machine. Return a description of the violation, or an
   // empty string if there is none.
   virtual std::string WrongWith(runtime::StateMachine& /*machine*/) { return ""; }
 
-  // ---- Methods that the simulator calls ----
-
-  // Attaches this object to its simulation run. `world` must outlive it.
-  void Join(World& world);
-  std::unique_ptr<Replica> MakeReplica(const ReplicaHost& host) final;
-  Workload* MakeWorkload(Servers& /*servers*/) final { return nullptr; }
-  OperationCodec* codec() final;
-  Conversation* conversation() final;
-  std::unique_ptr<runtime::StateMachine> OpenStoredState(const ServerDisk& disk) final;
-  std::unique_ptr<runtime::StateMachine> MakePlainMachine(const ServerDisk* disk) final;
-  void OnRunEnded() final;
-  bool ComparesStateAt(Index index) const final;
-  uint64_t HashMachineState(runtime::StateMachine& machine) final;
-  std::string DescribeDifference(uint64_t here, uint64_t there) const final;
-
  private:
-  std::shared_ptr<ModelJudge> judge_;  // This is null before Join, so that copies of the application share nothing.
-  bool has_durable_machines_ = false;
+  friend class ModelJudge;
+
+  uint32_t drawing_client_ = 0;
 };
+
+// Returns a Runner that calls `make` for each run of Stack::kFull, and runs the result on the simulated nodes. It also
+// runs Stack::kCore, which has no application.
+Runner RunnerWith(std::function<std::unique_ptr<ModelledApplication>()> make);
 
 // Returns a Runner that runs scenarios with a copy of `application` on the simulated nodes.
 template <std::derived_from<ModelledApplication> Own>
 Runner RunnerOf(const Own& application) {
-  return RunnerWith([application](World& world) {
-    auto own = std::make_unique<Own>(application);
-    own->Join(world);
-    return own;
-  });
+  return RunnerWith([application] { return std::make_unique<Own>(application); });
 }
 
 }  // namespace lockstep::sim

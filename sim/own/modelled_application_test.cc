@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "runtime/machine/text_source.h"
+#include "sim/observer.h"
 #include "sim/swarm.h"
 
 namespace lockstep::sim {

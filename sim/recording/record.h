@@ -12,7 +12,6 @@
 #include "absl/status/statusor.h"
 #include "sim/choices.h"
 #include "sim/run.h"
-#include "sim/runner.h"
 #include "sim/scenario.h"
 #include "traces/trace.pb.h"
 

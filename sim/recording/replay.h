@@ -16,7 +16,6 @@
 #include "sim/observer.h"
 #include "sim/recording/event_tally.h"
 #include "sim/run.h"
-#include "sim/runner.h"
 #include "sim/stream_replay.h"
 #include "traces/diff.h"
 #include "traces/reader.h"

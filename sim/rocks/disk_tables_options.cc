@@ -3,6 +3,7 @@
 #include "runtime/memory/memory_files.h"
 #include "sim/full/application.h"
 #include "sim/rocks/simulated_environment.h"
+#include "sim/server_disk.h"
 
 namespace lockstep::sim {
 

@@ -16,6 +16,7 @@
 #include "sim/choices.h"
 #include "sim/rocks/disk_tables_options.h"
 #include "sim/rocks/rocksdb_hooks.h"
+#include "sim/server_disk.h"
 
 namespace lockstep::sim {
 namespace {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/application_run.h"
+#include "sim/observer.h"
 #include "sim/shrink/events.h"
 #include "sim/shrink/parallel.h"
 #include "sim/stream_replay.h"

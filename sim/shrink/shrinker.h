@@ -10,7 +10,7 @@
 #include <limits>
 #include <string>
 
-#include "sim/runner.h"
+#include "sim/run.h"
 
 namespace lockstep::sim {
 

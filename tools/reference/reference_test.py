@@ -30,7 +30,7 @@ class ReferenceTest(unittest.TestCase):
     def test_a_mentioned_type_is_shown_or_its_header_is_named(self):
         page = generate.pages()["sim_kv.md"]
         self.assertIn("class FaultScript {", page)
-        self.assertIn("| `sim/runner.h` | `Runner` |", page)
+        self.assertIn("| `sim/run.h` | `Runner` |", page)
 
     def test_declarations_and_defaults_stay(self):
         for code in ["// It's {.\nint F(T t = {}, char c = '}');  // Why.\n", "int n = 1'000;\nT t{1'000};\n",
