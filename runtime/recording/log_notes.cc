@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <functional>
 #include <ranges>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 
 namespace lockstep::runtime {
@@ -18,6 +20,19 @@ std::string KindOf(const LogNote& note) {
 }
 
 }  // namespace
+
+LogNote Postponed(LogNote note, int64_t seconds) {
+  constexpr std::string_view kBefore = "logged: ", kAfter = "s earlier";
+  const size_t end = note.details.find(kAfter);
+  if (int64_t stated = 0; note.details.starts_with(kBefore) && end != std::string::npos &&
+                          absl::SimpleAtoi(note.details.substr(kBefore.size(), end - kBefore.size()), &stated)) {
+    note.details.replace(kBefore.size(), end - kBefore.size(), std::to_string(stated + seconds));
+  } else {
+    note.details = absl::StrCat(std::string(kBefore), seconds, std::string(kAfter), note.details.empty() ? "" : "; ",
+                                note.details);
+  }
+  return note;
+}
 
 void LogNotes::Add(Line line) {
   // Lines are held for several periods only while the recording is suspended.
@@ -36,9 +51,7 @@ void LogNotes::Add(Line line) {
 std::vector<LogNotes::Line> LogNotes::Take(int64_t now_micros) {
   for (Line& line : held_) {
     const int64_t seconds = (now_micros - line.logged_micros) / 1'000'000;
-    if (seconds == 0) continue;
-    std::string& details = line.note.details;
-    details = absl::StrCat("logged: ", seconds, "s earlier", details.empty() ? "" : "; ", details);
+    if (seconds != 0) line.note = Postponed(std::move(line.note), seconds);
   }
   if (left_out_ > 0 && now_micros >= period_end_micros_)
     held_.push_back({.note = LogNote::ForLeftOut(std::exchange(left_out_, 0)), .logged_micros = now_micros});

@@ -15,6 +15,9 @@
 
 namespace lockstep::runtime {
 
+// Adds `seconds` to the delay that the details of `note` state, or makes them begin with that delay.
+LogNote Postponed(LogNote note, int64_t seconds);
+
 class LogNotes {
  public:
   static constexpr int64_t kPeriodMicros = 10'000'000;

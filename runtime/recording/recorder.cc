@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/arena.h"
 #include "runtime/recording/core_build.h"
@@ -27,19 +26,6 @@ constexpr size_t kNoteBytesMax = 1000;
 constexpr int kBatchInputs = 4096;
 constexpr uint64_t kBatchBytes = 1 << 20;  // A batch takes at most this much memory.
 constexpr size_t kUnwrittenMax = 256;
-
-// Adds `seconds` to the delay that LogNotes::Take states in the details of a line.
-LogNote Postponed(LogNote note, int64_t seconds) {
-  constexpr std::string_view kBefore = "logged: ", kAfter = "s earlier";
-  const size_t end = note.details.find(kAfter);
-  if (int64_t stated = 0; note.details.starts_with(kBefore) && end != std::string::npos &&
-                          absl::SimpleAtoi(note.details.substr(kBefore.size(), end - kBefore.size()), &stated)) {
-    note.details.replace(kBefore.size(), end - kBefore.size(), std::to_string(stated + seconds));
-  } else {
-    note.details = absl::StrCat("logged: ", seconds, "s earlier", note.details.empty() ? "" : "; ", note.details);
-  }
-  return note;
-}
 
 bool IsReport(const proto::Record& record) {
   return record.has_note() && record.note().kind() == proto::NOTE_KIND_OTHER;

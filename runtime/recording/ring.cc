@@ -9,10 +9,10 @@
 #include "traces/recording_reader.h"
 
 namespace lockstep::runtime {
-std::string Ring::PathOf(uint64_t number) const {
+std::string Ring::PathOf(const std::string& directory, uint64_t number) {
   char name[24];
   std::snprintf(name, sizeof(name), "%012llu", static_cast<unsigned long long>(number));
-  return absl::StrCat(directory_, "/", name, traces::kRecordingSuffix);
+  return absl::StrCat(directory, "/", name, traces::kRecordingSuffix);
 }
 
 absl::Status Ring::FindFiles() {

@@ -25,6 +25,9 @@ class Ring {
   Ring(Files& files, std::string directory, uint64_t bytes_max)
       : files_(files), directory_(std::move(directory)), bytes_max_(bytes_max) {}
 
+  // Returns the path of the file with this number in a ring in `directory`.
+  static std::string PathOf(const std::string& directory, uint64_t number);
+
   // Starts the next file, whose number is then `file_number()`. Removes the oldest files to make room for it.
   absl::Status BeginFile();
   // Appends to the current file. Errors: I/O errors; FailedPrecondition after an I/O error, until the next BeginFile;
@@ -41,7 +44,7 @@ class Ring {
     uint64_t bytes = 0;
   };
 
-  std::string PathOf(uint64_t number) const;
+  std::string PathOf(uint64_t number) const { return PathOf(directory_, number); }
   absl::Status FindFiles();
   // Removes the oldest files until there is room for `more` bytes.
   absl::Status MakeRoom(uint64_t more);

@@ -6,8 +6,8 @@
 #include <cerrno>
 #include <span>
 
-#include "absl/strings/str_format.h"
 #include "runtime/recording/recorder.h"
+#include "runtime/recording/ring.h"
 #include "traces/frame.h"
 #include "traces/recording_reader.h"
 
@@ -38,7 +38,7 @@ absl::Status RecordLastWords(SystemCalls& calls, const Clock& clock, const std::
   add(traces::proto::NOTE_KIND_FAILED, logged.back().message);
   if (!status.ok()) return status;
   // The file is not synced, because failing syncs may be the reason for the exit.
-  const std::string path = absl::StrFormat("%s/%012d%s", directory, recording.file(), traces::kRecordingSuffix);
+  const std::string path = Ring::PathOf(directory, recording.file());
   const int fd = calls.Open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (fd < 0) return ErrnoStatus(errno, path, "create");
   if (calls.Write(fd, bytes.data(), bytes.size()) < 0) status = ErrnoStatus(errno, path, "write");
