@@ -1,11 +1,10 @@
 #include "cli/escape.h"
 
-#include <algorithm>
-#include <bit>
+#include <utf8.h>
+
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
-#include "nlohmann/json.hpp"
 
 namespace lockstep::cli {
 namespace {
@@ -18,28 +17,25 @@ bool IsControl(uint32_t code) {
          in(0x2060, 0x206F) || code == 0xFEFF || in(0xE0000, 0xE007F);
 }
 
-std::string JsonEscape(uint32_t code) {
-  if (code > 0xFFFF) return JsonEscape(0xD800 + ((code - 0x10000) >> 10)) + JsonEscape(0xDC00 + (code & 0x3FF));
-  return absl::StrCat("\\u", absl::Hex(code, absl::kZeroPad4));
+std::string JsonEscape(const std::string& character) {
+  std::string escaped;
+  for (const uint16_t unit : utf8::utf8to16(character))
+    absl::StrAppend(&escaped, "\\u", absl::Hex(unit, absl::kZeroPad4));
+  return escaped;
 }
 
 }  // namespace
 
-std::string ValidUtf8(const std::string& raw) {
-  using nlohmann::ordered_json;
-  const std::string quoted = ordered_json(raw).dump(-1, ' ', false, ordered_json::error_handler_t::replace);
-  return ordered_json::parse(quoted).get<std::string>();
-}
+std::string ValidUtf8(const std::string& raw) { return utf8::replace_invalid(raw); }
 
 std::string TerminalText(const std::string& raw) {
   const std::string text = ValidUtf8(raw);
   std::string escaped;
-  for (size_t at = 0; at < text.size();) {
-    const int ones = std::countl_one(static_cast<unsigned char>(text[at])), length = std::max(ones, 1);
-    uint32_t code = text[at] & (0x7F >> ones);
-    for (int i = 1; i < length; ++i) code = code << 6 | (text[at + i] & 0x3F);
-    escaped += IsControl(code) ? JsonEscape(code) : text.substr(at, length);
-    at += length;
+  for (auto at = text.begin(); at != text.end();) {
+    const auto begin = at;
+    const uint32_t code = utf8::next(at, text.end());
+    const std::string character(begin, at);
+    escaped += IsControl(code) ? JsonEscape(character) : character;
   }
   return escaped;
 }

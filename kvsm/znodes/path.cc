@@ -1,35 +1,20 @@
 #include "kvsm/znodes/path.h"
 
+#include <utf8.h>
+
 #include <algorithm>
 
 namespace lockstep::znodes {
 namespace {
 
-// Removes a UTF-8 character of two or three bytes from the front of `name`. Returns false if there is none, if its
-// encoding is overlong, or if a znode's name may not contain it.
-bool TakeWideCharacter(std::string_view& name) {
-  const auto first = static_cast<unsigned char>(name.front());
-  const size_t size = (first & 0xe0) == 0xc0 ? 2 : (first & 0xf0) == 0xe0 ? 3 : 0;
-  if (size == 0 || size > name.size()) return false;
-  uint32_t code = first & (size == 2 ? 0x1f : 0x0f);
-  for (const char byte : name.substr(1, size - 1)) {
-    if ((byte & 0xc0) != 0x80) return false;
-    code = code << 6 | (byte & 0x3f);
-  }
-  name.remove_prefix(size);
-  if (size == 2) return code >= 0xa0;
-  return (code >= 0x800 && code < 0xd800) || (code > 0xf8ff && code < 0xfff0);
+bool IsAllowedInName(uint32_t code) {
+  return (code >= 0x20 && code < 0x7f) || (code >= 0xa0 && code < 0xd800) || (code > 0xf8ff && code < 0xfff0);
 }
 
 bool IsValidName(std::string_view name) {
-  if (name.empty() || name == "." || name == "..") return false;
-  while (!name.empty()) {
-    const auto byte = static_cast<unsigned char>(name.front());
-    if (byte >= 0x20 && byte < 0x7f) {
-      name.remove_prefix(1);
-    } else if (!TakeWideCharacter(name)) {
-      return false;
-    }
+  if (name.empty() || name == "." || name == ".." || !utf8::is_valid(name)) return false;
+  for (auto at = name.begin(); at != name.end();) {
+    if (!IsAllowedInName(utf8::unchecked::next(at))) return false;
   }
   return true;
 }

@@ -311,6 +311,19 @@ TEST(FlagsTest, AFileMayHaveAnyLineEndsAndEncoding) {
   }
 }
 
+TEST(FlagsTest, AFileInUtf16MustHaveWholeSurrogatePairs) {
+  const auto little_endian = [](std::u16string_view units) {
+    std::string bytes;
+    for (const char16_t unit : units) bytes += {static_cast<char>(unit), static_cast<char>(unit >> 8)};
+    return bytes;
+  };
+  FlagValues values;
+  ASSERT_EQ(ReadFlagsFromYaml(little_endian(u"name: \U0001F600\n"), values), absl::OkStatus());
+  EXPECT_EQ(values.Text("name"), "\U0001F600");
+  const absl::Status status = ReadFlagsFromYaml(little_endian(u"name: a\ndata-dir: \xd83d\n"), values);
+  EXPECT_NE(status.message().find("line 2 is not valid UTF-16"), std::string::npos) << status;
+}
+
 TEST(FlagsTest, AFileThatIsNotUnderstoodIsRefused) {
   const std::string path = testing::TempDir() + "/unintelligible.yml";
   for (const std::string& text : std::vector<std::string>{

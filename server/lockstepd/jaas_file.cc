@@ -1,5 +1,7 @@
 #include "server/lockstepd/jaas_file.h"
 
+#include <utf8.h>
+
 #include <algorithm>
 
 #include "absl/strings/match.h"
@@ -117,8 +119,7 @@ class JaasParser {
         std::min({text_.size(), text_.find_first_not_of("01234567", at_), at_ + (text_[at_] <= '3' ? 3 : 2)});
     int code = 0;
     while (at_ < end) code = code * 8 + (text_[at_++] - '0');
-    if (code >= 0x80) return {static_cast<char>(0xc0 | code >> 6), static_cast<char>(0x80 | (code & 0x3f))};
-    if (at_ > start) return {static_cast<char>(code)};
+    if (at_ > start) return utf8::utf32to8(std::u32string(1, static_cast<char32_t>(code)));
     const size_t control = std::string_view("abfnrtv").find(text_[at_++]);
     return {control == std::string_view::npos ? text_[start] : "\a\b\f\n\r\t\v"[control]};
   }

@@ -1,11 +1,15 @@
 #include "server/lockstepd/plain_text.h"
 
+#include <utf8.h>
+
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
+#include "base/status_macros.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -33,26 +37,24 @@ Encoding DetectEncoding(std::string_view bytes) {
   return {};
 }
 
-void AppendUtf8(uint32_t code, std::string& text) {
-  constexpr uint32_t kLeads[] = {0, 0xc0, 0xe0, 0xf0};
-  int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  text += static_cast<char>(kLeads[more] | code >> (6 * more));
-  while (more-- > 0) text += static_cast<char>(0x80 | (code >> (6 * more) & 0x3f));
-}
-
-std::string ToUtf8(std::string_view bytes, Encoding encoding) {
+absl::StatusOr<std::string> ToUtf8(std::string_view bytes, Encoding encoding) {
   if (encoding.unit_bytes == 1) return std::string(bytes);
+  if (bytes.size() % encoding.unit_bytes != 0) {
+    return absl::InvalidArgumentError("the file ends in the middle of a character: save it as UTF-8");
+  }
+  std::u32string units;
+  for (size_t offset = 0; offset < bytes.size(); offset += encoding.unit_bytes)
+    units.push_back(encoding.UnitAt(bytes, offset));
   std::string text;
-  for (size_t offset = 0; offset < bytes.size(); offset += encoding.unit_bytes) {
-    uint32_t code = encoding.UnitAt(bytes, offset);
-    if ((code & ~0x3ffU) == 0xd800 && offset + encoding.unit_bytes < bytes.size()) {
-      const uint32_t low = encoding.UnitAt(bytes, offset + encoding.unit_bytes);
-      if ((low & ~0x3ffU) == 0xdc00) {
-        code = 0x10000 + ((code & 0x3ff) << 10 | (low & 0x3ff));
-        offset += encoding.unit_bytes;
-      }
+  try {
+    if (encoding.unit_bytes == 2) {
+      utf8::utf16to8(units.begin(), units.end(), std::back_inserter(text));
+    } else {
+      utf8::utf32to8(units.begin(), units.end(), std::back_inserter(text));
     }
-    AppendUtf8(code, text);
+  } catch (const utf8::exception&) {
+    return absl::InvalidArgumentError(absl::StrFormat("line %d is not valid UTF-%d: save the file as UTF-8",
+                                                      std::ranges::count(text, '\n') + 1, 8 * encoding.unit_bytes));
   }
   return text;
 }
@@ -60,12 +62,9 @@ std::string ToUtf8(std::string_view bytes, Encoding encoding) {
 }  // namespace
 
 absl::StatusOr<std::string> ToPlainText(std::string_view bytes) {
-  const Encoding encoding = DetectEncoding(bytes);
-  if (bytes.size() % encoding.unit_bytes != 0) {
-    return absl::InvalidArgumentError("the file ends in the middle of a character: save it as UTF-8");
-  }
+  LOCKSTEP_ASSIGN_OR_RETURN(const std::string converted, ToUtf8(bytes, DetectEncoding(bytes)));
   std::string text = absl::StrReplaceAll(
-      ToUtf8(bytes, encoding),
+      converted,
       {{"\r\n", "\n"}, {"\r", "\n"}, {"\xc2\x85", "\n"}, {"\u2028", "\n"}, {"\u2029", "\n"}, {"\ufeff", ""}});
   const auto bad = std::ranges::find_if(text, [](char c) { return absl::ascii_iscntrl(c) && c != '\n' && c != '\t'; });
   if (bad == text.end()) return text;

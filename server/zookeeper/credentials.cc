@@ -14,6 +14,7 @@ namespace lockstep::zookeeper {
 namespace {
 
 // Replaces each malformed sequence with U+FFFD as Java does, for which an encoded surrogate is a single sequence.
+// utfcpp delimits such sequences otherwise, and would give a password another digest than ZooKeeper does.
 std::string DecodeAsJava(std::string_view bytes) {
   std::string text;
   while (!bytes.empty()) {

@@ -1,6 +1,7 @@
 #include "server/zookeeper/digest_md5.h"
 
 #include <openssl/crypto.h>
+#include <utf8.h>
 
 #include <algorithm>
 #include <utility>
@@ -44,13 +45,10 @@ std::optional<Directives> ParseDirectives(std::string_view text) {
 
 // Converts UTF-8 to ISO 8859-1. Returns `text` if it has a character that cannot be converted.
 std::string ToLatin1(const std::string& text) {
-  std::string latin;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const auto first = static_cast<unsigned char>(text[i]);
-    if (first >= 0x80 && ((first & 0xfe) != 0xc2 || ++i == text.size())) return text;
-    latin += first < 0x80 ? text[i] : static_cast<char>(first << 6 | (text[i] & 0x3f));
-  }
-  return latin;
+  if (!utf8::is_valid(text)) return text;
+  const std::u32string codes = utf8::utf8to32(text);
+  if (std::ranges::any_of(codes, [](char32_t code) { return code > 0xff; })) return text;
+  return {codes.begin(), codes.end()};
 }
 
 std::string HexMd5(const std::string& bytes) { return absl::BytesToHexString(HashOf("MD5", bytes)); }
