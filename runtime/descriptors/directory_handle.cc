@@ -20,16 +20,15 @@ constexpr std::string_view kDescriptors = "/proc/thread-self/fd/";
 
 }  // namespace
 
+absl::Status DirectoryHandle::CheckProc() {
+  if (struct stat found{}; stat(std::string(kDescriptors).c_str(), &found) == 0) return absl::OkStatus();
+  return absl::FailedPreconditionError("cannot reach a data directory through /proc/thread-self: mount /proc");
+}
+
 DirectoryHandle::DirectoryHandle(std::string path) : path_(std::move(path)) {
   fd_ =
       HideFromChildren(AvoidStandardStreams([this] { return open(path_.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC); }));
-  const std::string link = std::string(kDescriptors) + std::to_string(fd_);
-  struct stat opened {};
-  struct stat linked {};
-  if (fstat(fd_, &opened) == 0 && stat((link + "/.").c_str(), &linked) == 0 && opened.st_dev == linked.st_dev &&
-      opened.st_ino == linked.st_ino) {
-    path_ = link;
-  }
+  if (fd_ >= 0) path_ = std::string(kDescriptors) + std::to_string(fd_);
 }
 
 DirectoryHandle::~DirectoryHandle() {

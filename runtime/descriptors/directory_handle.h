@@ -1,7 +1,7 @@
 // A DirectoryHandle keeps a directory reachable, even if it is renamed and another one takes its name.
 //
 // It offers a path that the kernel resolves from the open descriptor, so that it also serves libraries that take only
-// paths, such as RocksDB. Without /proc, that path is the directory's name.
+// paths, such as RocksDB.
 #ifndef LOCKSTEP_RUNTIME_DESCRIPTORS_DIRECTORY_HANDLE_H_
 #define LOCKSTEP_RUNTIME_DESCRIPTORS_DIRECTORY_HANDLE_H_
 
@@ -15,7 +15,11 @@ namespace lockstep::runtime {
 // The class is thread-safe.
 class DirectoryHandle {
  public:
+  // Errors: FailedPrecondition if /proc is not mounted.
+  static absl::Status CheckProc();
+
   // If the directory cannot be opened, the handle stands for the name `path`, whose use then reports the error.
+  // Requires: CheckProc has succeeded.
   explicit DirectoryHandle(std::string path);
   DirectoryHandle(const DirectoryHandle&) = delete;
   DirectoryHandle& operator=(const DirectoryHandle&) = delete;

@@ -1,11 +1,11 @@
 #include "runtime/posix/event_loop.h"
 
 #include <sys/eventfd.h>
+#include <sys/timerfd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <climits>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -36,12 +36,14 @@ EventLoop::EventLoop(SystemCalls& calls) : calls_(calls) {
   epoll_fd_ = calls.EpollCreate(EPOLL_CLOEXEC);
   urgent_epoll_fd_ = calls.EpollCreate(EPOLL_CLOEXEC);
   wake_fd_ = calls.EventFd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (epoll_fd_ < 0 || urgent_epoll_fd_ < 0 || wake_fd_ < 0) {
+  timer_fd_ = calls.TimerFdCreate(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+  // Watch would need the timer to try again. Each expiry is one edge, so the timer is never read.
+  epoll_event expiry{.events = EPOLLIN | EPOLLET, .data = {.fd = timer_fd_}};
+  if (epoll_fd_ < 0 || urgent_epoll_fd_ < 0 || wake_fd_ < 0 || timer_fd_ < 0 ||
+      calls.EpollCtl(epoll_fd_, EPOLL_CTL_ADD, timer_fd_, &expiry) != 0) {
     status_ = ErrnoStatus(errno, "event loop", "open a descriptor to wait with");
     return;
   }
-  timespec time{};
-  if (calls_.ClockGetTime(clock_, &time) != 0) clock_ = CLOCK_MONOTONIC;
   Watch(wake_fd_, EPOLLIN, [this](uint32_t) {
     uint64_t count = 0;
     LOCKSTEP_CHECK(calls_.Read(wake_fd_, &count, sizeof count) >= 0 || errno == EAGAIN || errno == EINTR);
@@ -49,6 +51,7 @@ EventLoop::EventLoop(SystemCalls& calls) : calls_(calls) {
 }
 
 EventLoop::~EventLoop() {
+  if (timer_fd_ >= 0) calls_.Close(timer_fd_);
   if (wake_fd_ >= 0) calls_.Close(wake_fd_);
   if (urgent_epoll_fd_ >= 0) calls_.Close(urgent_epoll_fd_);
   if (epoll_fd_ >= 0) calls_.Close(epoll_fd_);
@@ -61,7 +64,7 @@ int64_t EventLoop::ReadMicros(clockid_t clock) const {
   return static_cast<int64_t>(time.tv_sec) * 1'000'000 + time.tv_nsec / 1000;
 }
 
-Now EventLoop::ReadMonotonic() const { return {ReadMicros(clock_), 0}; }
+Now EventLoop::ReadMonotonic() const { return {ReadMicros(), 0}; }
 
 int64_t EventLoop::ReadWallMillis() const {
   return simulated_ != nullptr ? simulated_->clock().ReadWallMillis() : ReadMicros(CLOCK_REALTIME) / 1000;
@@ -75,7 +78,7 @@ TaskId EventLoop::UrgentScheduler::RunAfter(int64_t delay_micros, Task task) {
 
 TaskId EventLoop::Add(TaskQueue& queue, int64_t delay_micros, Task task) {
   if (simulated_ != nullptr) return simulated_->scheduler().RunAfter(delay_micros, std::move(task));
-  const int64_t now = ReadMicros(clock_);
+  const int64_t now = ReadMicros();
   queue.NumberAfter(&queue == &tasks_ ? urgent_tasks_ : tasks_);
   return delay_micros > 0 ? queue.Add(now + delay_micros, std::move(task)) : queue.AddDue(now, std::move(task));
 }
@@ -163,24 +166,22 @@ void EventLoop::Unwatch(int fd) {
   calls_.EpollCtl(epoll_fd_, EPOLL_CTL_DEL, fd, nullptr);
 }
 
-int EventLoop::Wait(epoll_event* events, int64_t timeout_micros) {
-  if (waits_finely_) {
-    const timespec timeout{timeout_micros / 1'000'000, (timeout_micros % 1'000'000) * 1000};
-    const int count = calls_.EpollPWait2(epoll_fd_, events, kEventsMax, timeout_micros < 0 ? nullptr : &timeout);
-    if (count >= 0 || !IsUnsupported(errno)) return count;
-    waits_finely_ = false;  // Linux before 5.11, or a sandbox.
-  }
-  // Rounded up: what waits for its time is due when the wait ends.
-  const int64_t millis = std::min<int64_t>((timeout_micros + 999) / 1000, INT_MAX);
-  return calls_.EpollWait(epoll_fd_, events, kEventsMax, timeout_micros < 0 ? -1 : static_cast<int>(millis));
+// A timer that expires earlier is left alone. That costs one idle turn, and saves a system call in all other turns.
+void EventLoop::SetTimer(int64_t now, int64_t due) {
+  if (due == INT64_MAX || (now < timer_due_ && timer_due_ <= due)) return;
+  const itimerspec setting{.it_interval = {}, .it_value = {(due - now) / 1'000'000, (due - now) % 1'000'000 * 1000}};
+  LOCKSTEP_CHECK(calls_.TimerFdSetTime(timer_fd_, 0, &setting, nullptr) == 0);
+  timer_due_ = due;
 }
 
-void EventLoop::WaitForEvents(int64_t timeout_micros) {
+void EventLoop::WaitForEvents(int64_t now, int64_t due) {
+  if (due > now) SetTimer(now, due);
   std::array<epoll_event, kEventsMax> events;
-  const int count = Wait(events.data(), timeout_micros);
+  const int count = calls_.EpollWait(epoll_fd_, events.data(), kEventsMax, due > now ? -1 : 0);
   LOCKSTEP_CHECK(count >= 0 || errno == EINTR);
   for (int i = 0; i < count; ++i) {
     const epoll_event& event = events[static_cast<size_t>(i)];
+    if (event.data.fd == timer_fd_) timer_due_ = INT64_MAX;
     const auto at = watched_.find(event.data.fd);
     if (at != watched_.end()) ready_.push_back({at->second, event.events});
   }
@@ -188,13 +189,13 @@ void EventLoop::WaitForEvents(int64_t timeout_micros) {
 
 // Many busy connections are a long turn, too: the last of them come first in the next one.
 void EventLoop::RunReady() {
-  const bool may_hide_others = ready_.size() == kEventsMax;
+  const bool may_hide_others = ready_.size() >= kEventsMax - 1;  // The timer may have taken one place.
   while (!ready_.empty()) {
     const Event event = std::move(ready_.front());
     ready_.pop_front();
     // An earlier handler or task may have ended this one.
     if (const std::shared_ptr<Watched> watched = event.watched.lock()) watched->handler(event.events);
-    if (!ready_.empty() && ReadMicros(clock_) - turn_begun_ > kTasksMicros) break;
+    if (!ready_.empty() && ReadMicros() - turn_begun_ > kTasksMicros) break;
   }
   if (may_hide_others || !ready_.empty()) RunUrgentReady();
 }
@@ -225,30 +226,30 @@ void EventLoop::RunPosted() {
 }
 
 void EventLoop::RunDue() {
-  const int64_t now = ReadMicros(clock_);
+  const int64_t now = ReadMicros();
   for (int i = 1; NextDue() <= now; ++i) {
     // Many short tasks are a long turn, too: the others are due in the next one, behind what has arrived meanwhile.
-    if (i > 1 && ReadMicros(clock_) - now > kTasksMicros) return RunUrgentDue(now);
+    if (i > 1 && ReadMicros() - now > kTasksMicros) return RunUrgentDue(now);
     (urgent_tasks_.Precedes(tasks_) ? urgent_tasks_ : tasks_).TakeFirst()();
   }
 }
 
 void EventLoop::RunUrgentDue(int64_t due_micros) {
-  const int64_t begin = ReadMicros(clock_);
+  const int64_t begin = ReadMicros();
   // Without a backlog of other tasks, urgent ones have had the whole part of the turn already.
   while (tasks_.Precedes(urgent_tasks_) && urgent_tasks_.next_due().value_or(INT64_MAX) <= due_micros) {
     urgent_tasks_.TakeFirst()();
-    if (ReadMicros(clock_) - begin > kTasksMicros) return;
+    if (ReadMicros() - begin > kTasksMicros) return;
   }
 }
 
 void EventLoop::RunQueued() {
-  const int64_t begin = ReadMicros(clock_);
+  const int64_t begin = ReadMicros();
   for (size_t left = queued_tasks_.size(); left > 0; --left) {
     const Task task = std::move(queued_tasks_.front());
     queued_tasks_.pop_front();
     task();
-    if (ReadMicros(clock_) - begin >= kQueuedMicros) return;
+    if (ReadMicros() - begin >= kQueuedMicros) return;
   }
 }
 
@@ -262,7 +263,7 @@ void EventLoop::RunIdleTasks(int64_t now) {
   const size_t count = idle_tasks_.size();
   for (const Task& task : std::exchange(urgent_idle_tasks_, {})) task();
   for (size_t i = 1; i <= count; ++i) {
-    if (i > 1 && ReadMicros(clock_) - now > kTasksMicros) return;
+    if (i > 1 && ReadMicros() - now > kTasksMicros) return;
     const Task task = std::move(idle_tasks_.front());
     idle_tasks_.pop_front();
     task();
@@ -271,7 +272,7 @@ void EventLoop::RunIdleTasks(int64_t now) {
 
 void EventLoop::ResetTurns() {
   turns_ = {};
-  turn_begun_ = ReadMicros(clock_);
+  turn_begun_ = ReadMicros();
 }
 
 void EventLoop::EndTurn(int64_t now) {
@@ -286,29 +287,27 @@ bool EventLoop::IsRunningHere() { return is_in_loop; }
 void EventLoop::Run() {
   if (simulated_ != nullptr) return simulated_->Run();
   const absl::Cleanup restore = [outer = std::exchange(is_in_loop, true)] { is_in_loop = outer; };
-  int64_t now = ReadMicros(clock_);
+  int64_t now = ReadMicros();
   int64_t queued_resume_micros = 0;
   while (!stopped_.load(std::memory_order_acquire)) {
-    const int64_t due = NextDue();
-    const int64_t timeout = due == INT64_MAX ? -1 : std::max<int64_t>(0, due - now);
-    if (ready_.empty()) WaitForEvents(!has_idle_tasks() && queued_tasks_.empty() ? timeout : 0);
-    turn_begun_ = ReadMicros(clock_);
+    if (ready_.empty()) WaitForEvents(now, !has_idle_tasks() && queued_tasks_.empty() ? NextDue() : now);
+    turn_begun_ = ReadMicros();
     RunReady();
     RunPosted();
     // After one request has overrun its part of the turn, the work that has begun gets as much time, if it needs it.
     if (!queued_tasks_.empty()) {
-      const int64_t begin = ReadMicros(clock_);
+      const int64_t begin = ReadMicros();
       if (begin >= queued_resume_micros || NextDue() > begin) {
         RunQueued();
-        const int64_t end = ReadMicros(clock_);
+        const int64_t end = ReadMicros();
         queued_resume_micros = end + (end - begin) - 2 * kQueuedMicros;
       }
     }
     RunDue();
-    now = ReadMicros(clock_);
+    now = ReadMicros();
     if (IsTimeForIdleTasks(now)) {
       RunIdleTasks(now);
-      now = ReadMicros(clock_);
+      now = ReadMicros();
     }
     EndTurn(now);
   }

@@ -108,15 +108,16 @@ class EventLoop final : public Clock, public Scheduler {
     uint32_t events = 0;
   };
 
-  int64_t ReadMicros(clockid_t clock) const;
+  int64_t ReadMicros(clockid_t clock = CLOCK_BOOTTIME) const;
   TaskId Add(TaskQueue& queue, int64_t delay_micros, Task task);
   // Returns when the first task is due, or INT64_MAX.
   int64_t NextDue() const;
   bool has_idle_tasks() const { return !idle_tasks_.empty() || !urgent_idle_tasks_.empty(); }
   void Tell(int fd, const std::shared_ptr<Watched>& watched);
   void Wake();
-  int Wait(epoll_event* events, int64_t timeout_micros);
-  void WaitForEvents(int64_t timeout_micros);
+  void SetTimer(int64_t now, int64_t due);
+  // Waits until a descriptor is ready, and at most until `due`, which may be INT64_MAX.
+  void WaitForEvents(int64_t now, int64_t due);
   void RunReady();
   void RunUrgentReady();
   void RunPosted();
@@ -133,8 +134,8 @@ class EventLoop final : public Clock, public Scheduler {
   int epoll_fd_ = -1;
   int urgent_epoll_fd_ = -1;  // This watches the urgent descriptors again, and is asked only during a backlog.
   int wake_fd_ = -1;
-  clockid_t clock_ = CLOCK_BOOTTIME;
-  bool waits_finely_ = true;  // By epoll_pwait2; else in milliseconds.
+  int timer_fd_ = -1;              // This ends a wait, because the timeout of epoll_wait counts only milliseconds.
+  int64_t timer_due_ = INT64_MAX;  // The timer expires at this time, or is not set.
   std::map<int, std::shared_ptr<Watched>> watched_;
   std::deque<Event> ready_;
   TaskQueue tasks_;

@@ -133,7 +133,7 @@ TEST_P(FailingDiskTest, AStallOfAnyLengthIsWaitedFor) {
 INSTANTIATE_TEST_SUITE_P(Methods, FailingDiskTest, testing::Values(SyncMethod::kIoUring, SyncMethod::kThread));
 
 TEST(FailingKernelTest, ALoopThatCannotBeMadeSaysSo) {
-  for (const char* const call : {"epoll_create1", "eventfd"}) {
+  for (const char* const call : {"epoll_create1", "eventfd", "timerfd_create", "epoll_ctl"}) {
     FaultyCalls calls(
         [call](std::string_view asked, const std::string&) { return Fault{.error = asked == call ? EMFILE : 0}; });
     const EventLoop loop(calls);

@@ -131,17 +131,14 @@ int FaultyCalls::EpollCtl(int epoll_fd, int operation, int fd, epoll_event* even
   const bool fails = operation != EPOLL_CTL_DEL && Fails("epoll_ctl");
   return fails ? -1 : SystemCalls::EpollCtl(epoll_fd, operation, fd, event);
 }
-int FaultyCalls::EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout) {
-  return Fails("epoll_pwait2") ? -1 : SystemCalls::EpollPWait2(epoll_fd, events, events_max, timeout);
+int FaultyCalls::EpollWait(int epoll_fd, epoll_event* events, int events_max, int timeout_millis) {
+  return Fails("epoll_wait") ? -1 : SystemCalls::EpollWait(epoll_fd, events, events_max, timeout_millis);
 }
 int FaultyCalls::EventFd(unsigned count, int flags) {
   return Fails("eventfd") ? -1 : SystemCalls::EventFd(count, flags);
 }
-int FaultyCalls::ClockGetTime(clockid_t clock, timespec* time) {
-  return clock == CLOCK_BOOTTIME && Fails("clock_gettime") ? -1 : SystemCalls::ClockGetTime(clock, time);
-}
-ssize_t FaultyCalls::GetRandom(void* out, size_t bytes, unsigned flags) {
-  return Fails("getrandom") ? -1 : SystemCalls::GetRandom(out, bytes, flags);
+int FaultyCalls::TimerFdCreate(clockid_t clock, int flags) {
+  return Fails("timerfd_create") ? -1 : SystemCalls::TimerFdCreate(clock, flags);
 }
 
 int FaultyCalls::Socket(int family, int type, int protocol) {

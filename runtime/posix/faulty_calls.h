@@ -60,10 +60,9 @@ class FaultyCalls : public SystemCalls {
 
   int EpollCreate(int flags) override;
   int EpollCtl(int epoll_fd, int operation, int fd, epoll_event* event) override;
-  int EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout) override;
+  int EpollWait(int epoll_fd, epoll_event* events, int events_max, int timeout_millis) override;
   int EventFd(unsigned count, int flags) override;
-  int ClockGetTime(clockid_t clock, timespec* time) override;
-  ssize_t GetRandom(void* out, size_t bytes, unsigned flags) override;
+  int TimerFdCreate(clockid_t clock, int flags) override;
 
   int Socket(int family, int type, int protocol) override;
   int Accept4(int fd, sockaddr* address, socklen_t* size, int flags) override;

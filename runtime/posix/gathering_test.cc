@@ -34,8 +34,13 @@ struct CountedCalls final : SystemCalls {
     ++draws;
     return SystemCalls::GetRandom(out, bytes, flags);
   }
+  int TimerFdSetTime(int fd, int flags, const itimerspec* setting, itimerspec* previous) override {
+    timer_settings.push_back(setting->it_value.tv_sec * 1'000'000 + setting->it_value.tv_nsec / 1000);
+    return SystemCalls::TimerFdSetTime(fd, flags, setting, previous);
+  }
 
   int64_t micros = 1'000'000;
+  std::vector<int64_t> timer_settings;  // These are in microseconds.
   int sends = 0;
   int draws = 0;
 };
@@ -100,6 +105,22 @@ TEST_F(GatheringTest, AnIdleLoopSendsBeforeAnyTimeHasPassed) {
   loop.RunWhenIdle([this] { loop.Stop(); });
   loop.Run();
   EXPECT_EQ(Arrived(), "now");
+}
+
+TEST_F(GatheringTest, ABusyLoopSetsItsTimerOnlyForAnEarlierTask) {
+  constexpr int64_t kHourMicros = 3'600'000'000;
+  calls.timer_settings.clear();
+  const int ready = eventfd(1, EFD_NONBLOCK);
+  int turns = 0;
+  loop.RunAfter(kHourMicros, [] {});
+  loop.Watch(ready, EPOLLIN, [&](uint32_t) {
+    calls.micros += 10;
+    loop.RunAfter(++turns == 90 ? 250 : kHourMicros, [] {});
+    if (turns == 100) loop.Stop();
+  });
+  loop.Run();
+  close(ready);
+  EXPECT_EQ(calls.timer_settings, (std::vector<int64_t>{kHourMicros, 250}));
 }
 
 TEST_F(GatheringTest, PendingWritesAreSentBeforeClose) {

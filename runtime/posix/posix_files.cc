@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
 #include "runtime/descriptors/directory_handle.h"
 #include "runtime/lifetime.h"
 #include "runtime/posix/absolute_path.h"
@@ -112,7 +113,8 @@ void SurviveFileSizeLimit() {
 absl::StatusOr<std::unique_ptr<PosixFiles>> PosixFiles::Make(EventLoop& loop, const std::string& root,
                                                              SyncMethod method) {
   SurviveFileSizeLimit();
-  if (absl::Status status = MakeFolders(loop.calls(), root); !status.ok()) return status;
+  LOCKSTEP_RETURN_IF_ERROR(DirectoryHandle::CheckProc());
+  LOCKSTEP_RETURN_IF_ERROR(MakeFolders(loop.calls(), root));
   std::unique_ptr<SyncQueue> queue;
   if (method != SyncMethod::kThread) {
     auto ring = MakeIoUringQueue(loop);

@@ -5,6 +5,7 @@
 #include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/random.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -81,13 +82,14 @@ int SystemCalls::EpollCtl(int epoll_fd, int operation, int fd, epoll_event* even
 int SystemCalls::EpollWait(int epoll_fd, epoll_event* events, int events_max, int timeout_millis) {
   return epoll_wait(epoll_fd, events, events_max, timeout_millis);
 }
-int SystemCalls::EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout) {
-  // glibc wraps epoll_pwait2 only since version 2.35. Its system call number is the same on x86-64 and AArch64.
-  constexpr long kEpollPWait2 = 441;
-  return static_cast<int>(syscall(kEpollPWait2, epoll_fd, events, events_max, timeout, nullptr, size_t{0}));
-}
 int SystemCalls::EventFd(unsigned count, int flags) {
   return AvoidStandardStreams([=] { return eventfd(count, flags); });
+}
+int SystemCalls::TimerFdCreate(clockid_t clock, int flags) {
+  return AvoidStandardStreams([=] { return timerfd_create(clock, flags); });
+}
+int SystemCalls::TimerFdSetTime(int fd, int flags, const itimerspec* setting, itimerspec* previous) {
+  return timerfd_settime(fd, flags, setting, previous);
 }
 int SystemCalls::ClockGetTime(clockid_t clock, timespec* time) { return clock_gettime(clock, time); }
 ssize_t SystemCalls::GetRandom(void* out, size_t bytes, unsigned flags) { return getrandom(out, bytes, flags); }

@@ -71,8 +71,9 @@ class SystemCalls {
   virtual int EpollCreate(int flags);
   virtual int EpollCtl(int epoll_fd, int operation, int fd, epoll_event* event);
   virtual int EpollWait(int epoll_fd, epoll_event* events, int events_max, int timeout_millis);
-  virtual int EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout);
   virtual int EventFd(unsigned count, int flags);
+  virtual int TimerFdCreate(clockid_t clock, int flags);
+  virtual int TimerFdSetTime(int fd, int flags, const itimerspec* setting, itimerspec* previous);
   virtual int ClockGetTime(clockid_t clock, timespec* time);
   virtual ssize_t GetRandom(void* out, size_t bytes, unsigned flags);
 

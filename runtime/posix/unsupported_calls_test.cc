@@ -1,18 +1,15 @@
 // Tests the fallbacks for kernels, sandboxes and file systems that lack newer system calls.
 #include <fcntl.h>
 #include <gtest/gtest.h>
-#include <sys/eventfd.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <cerrno>
 #include <filesystem>
-#include <thread>
 
 #include "runtime/posix/denied_calls.h"
 #include "runtime/posix/faulty_calls.h"
-#include "runtime/posix/posix_entropy.h"
 #include "runtime/posix/posix_files.h"
 #include "runtime/posix/worker.h"
 
@@ -51,41 +48,6 @@ class UnsupportedCallsTest : public testing::Test {
 
   const std::string root_ = testing::TempDir() + "/unsupported_calls_test";
 };
-
-// Linux before 5.11 has no epoll_pwait2, and a sandbox may return EPERM.
-TEST_F(UnsupportedCallsTest, TheLoopWaitsWithoutEpollPwait2) {
-  for (const int error : {ENOSYS, EPERM}) {
-    FaultyCalls calls(Without("epoll_pwait2", error));
-    EventLoop loop(calls);
-    const int ready = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
-    std::string order;
-    loop.Watch(ready, EPOLLIN, [&](uint32_t) {
-      order += 'a';
-      loop.Unwatch(ready);
-      loop.RunAfter(1'500, [&] { order += 'b'; });
-      loop.RunAfter(20'000, [&] { loop.Stop(); });
-    });
-    const int64_t before = loop.ReadMonotonic().micros;
-    loop.Run();
-    EXPECT_EQ(order, "ab");
-    EXPECT_GE(loop.ReadMonotonic().micros - before, 20'000);
-    // A task from another thread wakes the loop although no timer is due.
-    std::thread other([&loop] { loop.Post([&loop] { loop.Stop(); }); });
-    loop.Run();
-    other.join();
-    close(ready);
-  }
-}
-
-TEST_F(UnsupportedCallsTest, ClockAndEntropyHaveFallbacks) {
-  FaultyCalls old([](std::string_view call, const std::string&) {
-    return Fault{.error = call == "clock_gettime" ? EINVAL : call == "getrandom" ? ENOSYS : 0};
-  });
-  const EventLoop loop(old);
-  EXPECT_GT(loop.ReadMonotonic().micros, 0);
-  PosixEntropy entropy(old);
-  EXPECT_NE(entropy.Draw(), entropy.Draw());
-}
 
 // gVisor's pwritev2 does not support RWF_DSYNC, and some file systems reject O_DIRECT.
 TEST_F(UnsupportedCallsTest, WritesOfAThreadAreSyncedAnotherWay) {

@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "base/status_macros.h"
 #include "core/big_endian.h"
 #include "runtime/descriptors/directory_handle.h"
 #include "runtime/rocks/background_work.h"
@@ -81,6 +82,8 @@ std::shared_ptr<rocksdb::Env> MakeFilesInMemory() {
 
 absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Open(const StateFilesOptions& given,
                                                              const std::vector<StateFamily>& families) {
+  const bool is_on_system = given.memory == nullptr && given.environment == nullptr;
+  if (is_on_system) LOCKSTEP_RETURN_IF_ERROR(DirectoryHandle::CheckProc());
   StateFilesOptions options = given;
   if (options.environment == nullptr) options.environment = MakeSystemEnvironment(options.memory);
   StorageEnvironment& environment = *options.environment;
@@ -89,7 +92,7 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Open(const StateFilesOpt
                                                                : Destroy(environment, options.folder));
   if (status.ok() && !found.exists)
     status = StatusIn(options.folder, MakeParentDirectories(environment.env(), options.folder));
-  if (status.ok() && options.memory == nullptr && given.environment == nullptr) KeepToFolder(options);
+  if (status.ok() && is_on_system) KeepToFolder(options);
   std::unique_ptr<StateFiles> files(new StateFiles(options, families, found.number));
   files->is_new_ = !found.exists;
   files->has_leftovers_ = true;

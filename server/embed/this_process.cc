@@ -45,7 +45,7 @@ void CatchStopSignals() {
 std::chrono::microseconds Now() {
   if (const Simulator* simulator = Simulator::Current()) return simulator->Now();
   timespec now{};
-  if (clock_gettime(CLOCK_BOOTTIME, &now) != 0) clock_gettime(CLOCK_MONOTONIC, &now);
+  clock_gettime(CLOCK_BOOTTIME, &now);
   return std::chrono::seconds(now.tv_sec) + std::chrono::microseconds(now.tv_nsec / 1000);
 }
 

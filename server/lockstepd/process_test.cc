@@ -60,12 +60,12 @@ TEST_F(ProcessTest, StopsDuringStartup) {
   EXPECT_EQ(daemon.Wait(), 0) << daemon.Errors();
 }
 
-// Kernels before 5.11, gVisor and strict containers lack or forbid these system calls.
+// Kernels before 5.1, gVisor and strict containers lack or forbid these system calls.
 TEST_F(ProcessTest, ServesWithoutNewerSystemCalls) {
   for (const int error : {ENOSYS, EPERM}) {
     SCOPED_TRACE(error);
     ExpectServes([error] {
-      if (!DenyCalls({SYS_epoll_pwait2, SYS_io_uring_setup, SYS_pwritev2, SYS_fallocate}, error)) _exit(126);
+      if (!DenyCalls({SYS_io_uring_setup, SYS_pwritev2, SYS_fallocate}, error)) _exit(126);
     });
   }
 }

@@ -25,7 +25,7 @@ const std::vector<CallFault> kDelaying = {
     {{"sendmsg", "recv"}, {}, 500'000, 1},
     {{"sendmsg", "recv"}, {EAGAIN, EINTR}, 300'000, 1},
     {{"accept4"}, {ECONNABORTED, EINTR, EAGAIN, EPROTO}, 200'000, 1},
-    {{"epoll_pwait2"}, {EINTR}, 300'000, 1},
+    {{"epoll_wait"}, {EINTR}, 300'000, 1},
     {{"epoll_ctl"}, {ENOMEM, ENOSPC}, 50'000, 1},
 };
 const std::vector<CallFault> kBreaking = {

@@ -4,7 +4,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <map>
+#include <optional>
+#include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/posix/event_loop.h"
@@ -24,27 +27,35 @@ class SuspendingMachine final : public runtime::FaultyCalls {
     if (choices_.Below(4) == 0) micros_ += static_cast<int64_t>(choices_.Below(30));
     if (choices_.Below(200) == 0) micros_ += static_cast<int64_t>(choices_.Below(5'000'000));
     *time = {static_cast<time_t>(micros_ / 1'000'000), (micros_ % 1'000'000) * 1000};
-    return clock == CLOCK_BOOTTIME || clock == CLOCK_REALTIME || clock == CLOCK_MONOTONIC ? 0 : -1;
+    return clock == CLOCK_BOOTTIME || clock == CLOCK_REALTIME ? 0 : -1;
   }
-  // Simulates a wait that returns on time, early, or much too late.
-  int EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout) override {
-    const timespec none{};
-    const int count = FaultyCalls::EpollPWait2(epoll_fd, events, events_max, &none);
-    if (count != 0 || timeout == nullptr) return count;
-    const int64_t asked = timeout->tv_sec * 1'000'000 + timeout->tv_nsec / 1000;
+  int TimerFdSetTime(int fd, int /*flags*/, const itimerspec* setting, itimerspec* /*previous*/) override {
+    timer_fd_ = fd;
+    expiry_micros_ = micros_ + setting->it_value.tv_sec * 1'000'000 + setting->it_value.tv_nsec / 1000;
+    return 0;
+  }
+  // Simulates a wait for the timer, which expires on time, early, or much too late.
+  int EpollWait(int epoll_fd, epoll_event* events, int events_max, int timeout_millis) override {
+    const int count = FaultyCalls::EpollWait(epoll_fd, events, events_max, 0);
+    if (count != 0 || timeout_millis == 0) return count;
+    if (!expiry_micros_.has_value()) throw std::logic_error("the loop waits forever, because its timer is not set");
+    const int64_t asked = std::max<int64_t>(0, *std::exchange(expiry_micros_, std::nullopt) - micros_);
     const uint64_t how = choices_.Below(8);
     micros_ += how == 0 ? asked / 2 : how == 1 ? 3 * asked : asked;
-    return 0;
+    events[0] = {.events = EPOLLIN, .data = {.fd = timer_fd_}};
+    return 1;
   }
   int64_t micros() const { return micros_; }
 
  private:
   sim::Choices& choices_;
   int64_t micros_ = 1'000'000;
+  int timer_fd_ = -1;
+  std::optional<int64_t> expiry_micros_;
 };
 
 TEST(TimeCampaignTest, TimersNeverEndEarlyNorOutOfOrderNorTwice) {
-  const std::vector<CallFault> interruptions = {{{"epoll_pwait2"}, {EINTR}, 300'000, 1}};
+  const std::vector<CallFault> interruptions = {{{"epoll_wait"}, {EINTR}, 300'000, 1}};
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     sim::Choices choices = sim::Choices::Seeded(seed);

@@ -130,9 +130,9 @@ check_static() {
   mkdir oci
   tar -xf "$packages"/*.oci.tar -C oci
   umoci unpack --image "oci:$(umoci list --layout oci)" bundle
-  unshare --net --pid --fork --kill-child "$root/tests/platforms/static_daemon.sh" "$PWD/bundle/rootfs"
+  unshare --mount --net --pid --fork --kill-child "$root/tests/platforms/static_daemon.sh" "$PWD/bundle/rootfs"
 
-  unshare --net "$root/tests/platforms/static_names.sh" "$PWD/bundle/rootfs"
+  unshare --mount --net "$root/tests/platforms/static_names.sh" "$PWD/bundle/rootfs"
 
   tar -xzf "$packages"/*.tar.gz
   expect_same_runs lockstep-*/bin/lockstep

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Runs two members of the static daemon in an image's root, as the image's user. They find each other through a DNS
-# server, and use TLS for peers and clients. It needs its own network and process namespaces.
+# server, and use TLS for peers and clients. It needs its own mount, network and process namespaces.
 #
 #   static_daemon.sh ROOT
 set -euo pipefail
 rootfs="$1"
+mkdir -p "$rootfs/proc"
+mount -t proc proc "$rootfs/proc"
 ip link set lo up
 dnsmasq --keep-in-foreground --conf-file=/dev/null --no-resolv --no-hosts --pid-file --user=root \
   --listen-address=127.0.0.53 --bind-interfaces --host-record=m{1,2}.lockstep.test,127.0.0.1 &

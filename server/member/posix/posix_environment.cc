@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
 #include "kvsm/disk/database.h"
 #include "runtime/lifetime.h"
 #include "runtime/node/addresses.h"
@@ -135,7 +136,8 @@ absl::StatusOr<std::unique_ptr<Files>> PosixEnvironment::OpenDirectory(const std
 }
 
 absl::StatusOr<std::unique_ptr<DirectoryLock>> PosixEnvironment::LockDirectory(const std::string& path) {
-  if (absl::Status status = MakeFolders(loop_.calls(), Resolve(path)); !status.ok()) return status;
+  LOCKSTEP_RETURN_IF_ERROR(DirectoryHandle::CheckProc());
+  LOCKSTEP_RETURN_IF_ERROR(MakeFolders(loop_.calls(), Resolve(path)));
   const auto directory = std::make_shared<const DirectoryHandle>(Resolve(path));
   auto lock = LockFolder(directory->path(), loop_.calls());
   if (!lock.ok()) return lock.status();
