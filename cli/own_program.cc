@@ -126,8 +126,7 @@ FuzzResult FuzzWith(const Runner& run, const FuzzOptions& options, Stack stack) 
       cli::RecordFailure(failure, MakeTraceDirectory(options.output), cli::OwnProgram(program, campaign.run), {});
   absl::StrAppend(&fuzzed.failure, "Again:  ", "{.start_seed = ", failure.seed, ", .seeds = 1}");
   if (!options.program.empty()) {
-    absl::StrAppend(&fuzzed.failure, ", or ", cli::ShellWord(program), " fuzz --start-seed=", failure.seed,
-                    " --seeds=1");
+    absl::StrAppend(&fuzzed.failure, ", or ", ShellWord(program), " fuzz --start-seed=", failure.seed, " --seeds=1");
   }
   return fuzzed;
 }

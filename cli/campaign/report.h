@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "base/shell_word.h"
 #include "cli/coverage_table.h"
 #include "cli/terminal.h"
-#include "runtime/shell_word.h"
 #include "sim/faults.h"
 #include "sim/run.h"
 
@@ -59,8 +59,6 @@ std::string PassVerdict(const CampaignSize& size, const std::vector<std::string>
 // Of a campaign with one: what failed where, with the evidence and `last_lines` of the run.
 std::string FailureReport(uint64_t seed, const sim::Violation& violation, const std::vector<std::string>& last_lines,
                           const Palette& palette);
-
-using runtime::ShellWord;
 
 }  // namespace lockstep::cli
 

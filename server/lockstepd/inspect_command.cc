@@ -8,7 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "runtime/shell_word.h"
+#include "base/shell_word.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/posix/posix_environment.h"
 #include "server/member/recovery_plan.h"

@@ -107,7 +107,7 @@ absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(MemberEnvironment& env, co
       new Daemon(env, log, seldom, std::move(resources), std::move(ready), std::move(stopped)));
   const Settings& settings = daemon->settings_;
   log.Info("starting", {{"name", settings.name},
-                        {"member", absl::StrFormat("%x", MemberOf(daemon->book_.record().self))},
+                        {"member", HexId(daemon->book_.record().self)},
                         {"cluster", absl::StrFormat("%x", daemon->book_.record().cluster_id)},
                         {"data-dir", settings.data_dir}});
   const auto warn = [&log](const absl::Status& why) {

@@ -18,7 +18,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "runtime/shell_word.h"
+#include "base/shell_word.h"
 #include "sim/application/lanes.h"
 #include "sim/application/real_calls.h"
 
@@ -141,7 +141,7 @@ std::string DescribeStacks(const std::vector<TitledStack>& stacks) {
   }
   std::error_code error;
   return absl::StrCat(text, "For source lines, build with -g and run: addr2line -Cfipe ",
-                      runtime::ShellWord(std::filesystem::read_symlink(kOwnProgram, error).string()), " ADDRESS...\n");
+                      ShellWord(std::filesystem::read_symlink(kOwnProgram, error).string()), " ADDRESS...\n");
 }
 
 }  // namespace lockstep::sim::app

@@ -12,6 +12,7 @@
 #include "kvsm/members.h"
 #include "kvsm/znodes/state.h"
 #include "runtime/protos/descriptors.h"
+#include "server/etcd/service/member_id.h"
 #include "server/member/space_guard.h"
 #include "server/member/zookeeper_port.h"
 
@@ -104,7 +105,7 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
   metrics.Gauge("etcd_server_quota_backend_bytes", "Bytes above which writes are refused.",
                 static_cast<double>(from_.services.quota_bytes()));
   metrics.Gauge("etcd_server_id", "This member.");
-  metrics.Value(1, {{"server_id", absl::StrFormat("%x", kvsm::MemberId(status.id.number, status.id.incarnation))}});
+  metrics.Value(1, {{"server_id", HexId(status.id)}});
   metrics.Gauge("etcd_server_version", "The version that clients are told.");
   metrics.Value(1, {{"server_version", from_.settings.advertised_version}});
   metrics.Gauge("etcd_cluster_version", "The version that the cluster speaks.");

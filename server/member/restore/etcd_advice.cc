@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/shell_word.h"
 #include "nlohmann/json.hpp"
-#include "runtime/shell_word.h"
 #include "server/etcd/files/bbolt_reader.h"
 
 namespace lockstep::runtime {

@@ -7,8 +7,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "base/shell_word.h"
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/source.h"
@@ -139,11 +139,7 @@ double NanosecondsOf(std::string_view word) {
   return IsOneOf(word, {"s", "sec", "secs", "seconds"}) ? 1e9 : 0;
 }
 
-std::string ShellWord(std::string_view text) {
-  const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || std::string_view("_-.,=:/+@%").contains(c); };
-  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
-  return "'" + absl::StrReplaceAll(std::string(text), {{"'", "'\\''"}}) + "'";
-}
+std::string MapOption(std::string_view entries) { return "--map " + ShellWord(entries); }
 
 std::string_view Name(Role role) { return kRoleNames[static_cast<size_t>(role)]; }
 

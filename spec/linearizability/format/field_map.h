@@ -26,9 +26,8 @@ bool IsZeroValue(const Data& data, uint32_t index);
 // Returns the nanoseconds of a unit such as "ms", or 0 if `word` is none.
 double NanosecondsOf(std::string_view word);
 
-// Returns `text` as one word for a shell.
-std::string ShellWord(std::string_view text);
-inline std::string MapOption(std::string_view entries) { return "--map " + ShellWord(entries); }
+// Returns the option that gives these entries, as a shell must get it.
+std::string MapOption(std::string_view entries);
 
 // FORMATS.md describes each role. An object has at most one value for each role before kKey.
 enum class Role : uint8_t {

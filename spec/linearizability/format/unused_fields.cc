@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/shell_word.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/value_reader.h"
 

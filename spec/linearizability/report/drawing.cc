@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
+#include "base/html.h"
 #include "spec/linearizability/report/page_data.h"
 #include "spec/linearizability/report/page_template.h"
 
@@ -181,23 +181,10 @@ Json Meta(const History& history, const CheckResult& result, const PageContent& 
 std::string DrawPage(const History& history, const CheckResult& result, const PageContent& content) {
   const PageData data = PackPage(history, result, content);
   const std::string title = absl::StrCat(VerdictText(result, content), ": ", content.title);
-  const std::pair<std::string_view, std::string> parts[] = {
-      {"@@TITLE@@", absl::StrReplaceAll(title, {{"<", "&lt;"}, {">", "&gt;"}, {"&", "&amp;"}})},
-      {"@@META@@", Meta(history, result, content, data)},
-      {"@@DATA@@", Base64(data.records)},
-      {"@@SCRIPT@@", std::string(kPageScript)},
-  };
-  // The marks come in this order, and what replaces one is not searched for the next.
-  std::string page;
-  std::string_view rest = kPageHtml;
-  for (const auto& [mark, text] : parts) {
-    const size_t at = rest.find(mark);
-    page += rest.substr(0, at);
-    page += text;
-    rest.remove_prefix(at + mark.size());
-  }
-  page += rest;
-  return page;
+  return FillTemplate(kPageHtml, {{"@@TITLE@@", EscapeMarkup(title)},
+                                  {"@@META@@", Meta(history, result, content, data)},
+                                  {"@@DATA@@", Base64(data.records)},
+                                  {"@@SCRIPT@@", kPageScript}});
 }
 
 std::string DrawOwnPage(const History& history, Verdict verdict, const OwnReport& report, PageContent content) {

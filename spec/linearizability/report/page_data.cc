@@ -8,6 +8,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "core/varint.h"
 
 namespace lockstep::linearizability::report {
 namespace {
@@ -16,12 +17,6 @@ constexpr size_t kTextMax = 160;                  // characters of a value that 
 constexpr int64_t kInlineMax = int64_t{1} << 48;  // integers that JavaScript's numbers hold, zigzag and flag included
 constexpr size_t kTimesMax = 8'000'000;           // events with times, at most
 constexpr uint32_t kNoPoint = UINT32_MAX;
-
-// This does not use core/varint.h, because the checker's library needs nothing else of this repository.
-void PutVarint(uint64_t value, std::string* out) {
-  for (; value >= 0x80; value >>= 7) *out += static_cast<char>(value | 0x80);
-  *out += static_cast<char>(value);
-}
 
 uint64_t Zigzag(int64_t value) { return static_cast<uint64_t>(value) << 1 ^ static_cast<uint64_t>(value >> 63); }
 
@@ -108,14 +103,14 @@ class Packer {
 
   void Pack(OperationId id, Position previous, const Point& point) {
     const Operation& op = history_.operation(id);
-    PutVarint(op.invoke - previous, &out_.records);
+    AppendVarint(out_.records, op.invoke - previous);
     out_.records += static_cast<char>(static_cast<uint32_t>(op.kind) | static_cast<uint32_t>(OutcomeCode(op)) << 5);
     const Position end = op.complete != kNever ? op.complete : history_.told_unknown(id);
-    PutVarint(end == kNever ? 0 : end - op.invoke, &out_.records);
-    PutVarint(op.process, &out_.records);
+    AppendVarint(out_.records, end == kNever ? 0 : end - op.invoke);
+    AppendVarint(out_.records, op.process);
     const bool keyless = op.kind == OperationKind::kTransaction || op.kind == OperationKind::kRange ||
                          op.kind == OperationKind::kDeleteRange;
-    PutVarint(keyless ? 0 : uint64_t{op.key} + 1, &out_.records);
+    AppendVarint(out_.records, keyless ? 0 : uint64_t{op.key} + 1);
     rest_.assign(1, '\0');
     Details(id, op, point);
     out_.records += static_cast<char>(rest_.size());  // about 50 bytes at most
@@ -132,41 +127,41 @@ class Packer {
   void Details(OperationId id, const Operation& op, const Point& point) {
     if (label_) {
       Flag(1);
-      PutVarint(Text(label_(id)), &rest_);
+      AppendVarint(rest_, Text(label_(id)));
     } else if (op.kind == OperationKind::kTransaction) {
       Flag(1);
       const std::string words = history_.Describe(id);  // "process 3: transaction [...], unknown"
       const size_t open = words.find('[');
       const size_t close = words.rfind(']');
-      PutVarint(Text(open == std::string::npos ? words : words.substr(open, close + 1 - open)), &rest_);
+      AppendVarint(rest_, Text(open == std::string::npos ? words : words.substr(open, close + 1 - open)));
     } else {
       if (op.argument != kNil || op.kind == OperationKind::kWrite || op.kind == OperationKind::kCompareAndSet) {
         Flag(1);
-        PutVarint(Code(op.argument), &rest_);
+        AppendVarint(rest_, Code(op.argument));
       }
       if (op.kind == OperationKind::kCompareAndSet) {
         Flag(2);
-        PutVarint(Code(op.expected), &rest_);
+        AppendVarint(rest_, Code(op.expected));
       }
       if (op.result != kUnknownValue) {
         Flag(4);
-        PutVarint(Code(op.result), &rest_);
+        AppendVarint(rest_, Code(op.result));
       }
     }
     if (point.after != kNoPoint) {
       Flag(8);
-      PutVarint(point.after - op.invoke, &rest_);
-      PutVarint(point.rank, &rest_);
+      AppendVarint(rest_, point.after - op.invoke);
+      AppendVarint(rest_, point.rank);
       out_.has_points = true;
     }
     if (history_.invoke_line(id) != 0) {
       Flag(16);
-      PutVarint(history_.invoke_line(id), &rest_);
-      PutVarint(history_.complete_line(id), &rest_);
+      AppendVarint(rest_, history_.invoke_line(id));
+      AppendVarint(rest_, history_.complete_line(id));
     }
     if (history_.log_index(id) >= 0) {
       Flag(32);
-      PutVarint(static_cast<uint64_t>(history_.log_index(id)), &rest_);
+      AppendVarint(rest_, static_cast<uint64_t>(history_.log_index(id)));
     }
   }
 
@@ -204,7 +199,7 @@ void PackTimes(std::span<const int64_t> times, PageData* out) {
   for (size_t position = out->first; position < end; ++position) {
     // Not told, or the clock went back: the same time as before.
     const int64_t time = std::max(times[position], last);
-    PutVarint(static_cast<uint64_t>(time - last), &out->records);
+    AppendVarint(out->records, static_cast<uint64_t>(time - last));
     last = time;
   }
 }

@@ -1,13 +1,13 @@
 // This file quotes the arguments of the commands that are suggested to a user.
-#ifndef LOCKSTEP_RUNTIME_SHELL_WORD_H_
-#define LOCKSTEP_RUNTIME_SHELL_WORD_H_
+#ifndef LOCKSTEP_BASE_SHELL_WORD_H_
+#define LOCKSTEP_BASE_SHELL_WORD_H_
 
 #include <string>
 #include <string_view>
 
 #include "absl/strings/ascii.h"
 
-namespace lockstep::runtime {
+namespace lockstep {
 
 // Escapes `text` so that a POSIX shell reads it as one word. It adds no single quotes, because messages put those
 // around a whole command.
@@ -27,6 +27,6 @@ inline std::string ShellWord(std::string_view text) {
   return word;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep
 
-#endif  // LOCKSTEP_RUNTIME_SHELL_WORD_H_
+#endif  // LOCKSTEP_BASE_SHELL_WORD_H_
