@@ -27,6 +27,7 @@
 #include "spec/linearizability/format/field_map.h"
 #include "spec/linearizability/format/output.h"
 #include "spec/linearizability/format/source.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/one_line.h"
 
 namespace lockstep::cli {

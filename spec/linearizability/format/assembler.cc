@@ -11,6 +11,7 @@
 #include "spec/linearizability/format/custom_functions.h"
 #include "spec/linearizability/format/event_order.h"
 #include "spec/linearizability/format/numbers.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 namespace {

@@ -50,6 +50,8 @@ class Assembler final : public EventTaker {
 
   // Returns true if no event so far can have had a field or an outcome without a meaning.
   bool is_plain() const { return is_plain_; }
+  // Returns true if a value so far was a string such as "7".
+  bool has_quoted_integer() const { return reader_.has_quoted_integer(); }
 
   // The history of all events. Errors: as SettleSemantics (settings.h).
   absl::StatusOr<HistoryFile> Finish() &&;

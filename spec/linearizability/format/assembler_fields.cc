@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/assembler.h"
 #include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 

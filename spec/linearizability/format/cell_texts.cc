@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/numbers.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {

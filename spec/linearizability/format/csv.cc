@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/field_map.h"
 #include "spec/linearizability/format/json.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 namespace {

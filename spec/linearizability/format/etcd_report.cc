@@ -9,6 +9,7 @@
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/json.h"
 #include "spec/linearizability/format/map_formats.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 namespace {

@@ -9,6 +9,7 @@
 #include "spec/linearizability/format/fields.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {
@@ -118,12 +119,6 @@ absl::Status ParseEvent(const Source& source, const Fields& fields, const FieldM
 }
 
 }  // namespace
-
-std::string InSmallLetters(std::string_view word) {
-  std::string small(word);
-  for (char& c : small) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return small;
-}
 
 bool ParseTime(const Datum& datum, int64_t* time, bool* has_fraction) {
   constexpr double kMillionths = 1e6;

@@ -98,9 +98,6 @@ class EventTaker {
   virtual void Unused(const UnusedField& /*field*/, uint32_t /*line*/) {}
 };
 
-// "Write" and "WRITE" are write.
-std::string InSmallLetters(std::string_view word);
-
 // A time as a file gives it: an integer, or a number with a fraction, then in millionths. False if it is neither.
 bool ParseTime(const Datum& datum, int64_t* time, bool* has_fraction);
 

@@ -12,6 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
 #include "spec/linearizability/format/event_order.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 namespace {

@@ -3,28 +3,14 @@
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_FIELD_MAP_H_
 
 #include <cstdint>
-#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "spec/linearizability/format/datum.h"
 
 namespace lockstep::linearizability::format {
-
-using Names = std::initializer_list<std::string_view>;
-
-// Returns the name in lower case without separators: "clientid" for ClientId, client_id and :client-id.
-std::string Normalized(std::string_view name);
-bool IsOneOf(std::string_view word, Names names);
-// Returns the text of a scalar, without quotes. An object is "{}" or "{...}". Lists and nil have no text.
-std::string Spelling(const Datum& datum);
-// Returns true if the datum is what Go writes for an unset field: null, false, 0, "", or a collection of such values.
-bool IsZeroValue(const Data& data, uint32_t index);
-// Returns the nanoseconds of a unit such as "ms", or 0 if `word` is none.
-double NanosecondsOf(std::string_view word);
 
 // Returns the option that gives these entries, as a shell must get it.
 std::string MapOption(std::string_view entries);

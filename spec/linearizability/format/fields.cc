@@ -14,6 +14,7 @@
 #include "spec/linearizability/format/event_time.h"
 #include "spec/linearizability/format/numbers.h"
 #include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/format/value_reader.h"
 #include "spec/linearizability/one_line.h"
 
@@ -211,8 +212,7 @@ Column& FieldFinder::ChildOf(Column& parent, std::string_view name, uint32_t val
   return column;
 }
 
-void FieldFinder::Walk(Column& parent, uint32_t collection) {
-  const Data& data = *fields_.data;
+void FieldFinder::Walk(Data& data, Column& parent, uint32_t collection) {
   const bool is_object = data[collection].kind == Kind::kMap;
   int position = 0;
   for (uint32_t at = collection + 1; at < data[collection].next; ++position) {
@@ -221,9 +221,9 @@ void FieldFinder::Walk(Column& parent, uint32_t collection) {
                      : data[at].text.empty() ? ChildOf(parent, Spelling(data[at]), value)
                                              : ChildOf(parent, data[at].text, value);
     if (column.has_items && data[value].kind == Kind::kText) {
-      Walk(column, AddWords(*data_, value));
-    } else if (!AddForModel(parent, column, collection) && !AddMapped(column, value)) {
-      AddDocumented(column, value);
+      Walk(data, column, AddWords(data, value));
+    } else if (!AddForModel(parent, column, collection) && !AddMapped(data, column, value)) {
+      AddDocumented(data, column, value);
     }
     at = data[value].next;
   }
@@ -242,9 +242,8 @@ bool FieldFinder::AddForModel(const Column& parent, const Column& column, uint32
   return is_used && own != Role::kKey && own != Role::kError && own != Role::kTimeout;
 }
 
-bool FieldFinder::AddMapped(Column& column, uint32_t value) {
+bool FieldFinder::AddMapped(Data& data, Column& column, uint32_t value) {
   if (column.entries.empty()) return false;
-  const Data& data = *fields_.data;
   std::vector<Role> roles, of_function;
   for (const auto& [role, function] : column.entries) {
     const bool applies = function.empty() || function == Normalized(fields_.function) ||
@@ -261,14 +260,14 @@ bool FieldFinder::AddMapped(Column& column, uint32_t value) {
   if (std::ranges::contains(roles, Role::kIgnore) && !std::ranges::contains(roles, Role::kPair))
     roles = {Role::kIgnore};
   const size_t first = fields_.all.size();
-  if (roles.empty() && is_waived) AddDocumented(column, value);
+  if (roles.empty() && is_waived) AddDocumented(data, column, value);
   const auto is_documented = [&](const std::string& name) {
     return LookUpName(name, column.holds, layout_).role != Role::kUnknown;
   };
   for (Role role : roles) {
     const bool is_object = data[value].kind == Kind::kMap;
     if (role == Role::kIgnore && data[value].kind >= Kind::kVector && column.has_entries_below) {
-      Walk(column, value);
+      Walk(data, column, value);
       for (Field& inner : std::span(fields_.all).subspan(first)) {
         if (!inner.is_mapped) inner = {Role::kIgnore, inner.value, inner.column, /*is_mapped=*/true};
       }
@@ -276,10 +275,10 @@ bool FieldFinder::AddMapped(Column& column, uint32_t value) {
       // An object with one field is a tagged union, whose tag is the function or the outcome.
       if (data[value].integer == 2 && !HasName(data, value, is_documented))
         fields_.all.push_back({role, value + 1, &column, /*is_mapped=*/true});
-      Walk(column, value);
+      Walk(data, column, value);
     } else if (is_object && (role == Role::kInput || role == Role::kOutput) && layout_ != Layout::kEvents &&
                (column.has_entries_below || data[value].integer == 0 || HasName(data, value, is_documented))) {
-      Walk(column, value);
+      Walk(data, column, value);
     } else {
       if (role == Role::kInput && column.is_flat && !options_.map.Has(Role::kOutput)) role = Role::kValue;
       fields_.all.push_back({role, value, &column, /*is_mapped=*/true});
@@ -289,8 +288,7 @@ bool FieldFinder::AddMapped(Column& column, uint32_t value) {
   return !roles.empty() || is_waived;
 }
 
-void FieldFinder::AddDocumented(Column& column, uint32_t value) {
-  const Data& data = *fields_.data;
+void FieldFinder::AddDocumented(Data& data, Column& column, uint32_t value) {
   const Kind kind = data[value].kind;
   Role role = TypeFits(column.documented.role, data, value) ? column.documented.role : Role::kUnknown;
   // Only Jepsen's events, which have a process, are known to use names such as `node` for bookkeeping.
@@ -299,7 +297,7 @@ void FieldFinder::AddDocumented(Column& column, uint32_t value) {
   const bool has_fields = kind == Kind::kMap && data[value].integer != 0 && TimeDatum(data, value).kind == Kind::kMap;
   const bool is_part = kind == Kind::kMap && column.holds != Part::kOther;
   if (is_part || (has_fields && role == Role::kUnknown) || (kind >= Kind::kVector && column.has_entries_below))
-    return Walk(column, value);
+    return Walk(data, column, value);
   if (layout_ != Layout::kEvents && (role == Role::kOp || role == Role::kUnknown) && HoldsOutcome(column, data[value]))
     role = Role::kOutcome;
   if (role == Role::kPhase && layout_ != Layout::kEvents && KindOf(data[value].text)) role = Role::kOp;
@@ -369,14 +367,14 @@ void FieldFinder::SetFunction(std::string_view of_call) {
 }
 
 const Fields& FieldFinder::Find(Data& data, uint32_t root, std::string_view function) {
-  fields_.data = data_ = &data;
+  fields_.data = &data;
   fields_.function = {};
   fields_.spelled_function.clear();
   fields_.texts_of_call.clear();
   // Some roles depend on the function, which the first pass finds.
   for (int pass = 0; pass < (depends_on_function_ ? 2 : 1); ++pass) {
     fields_.all.clear();
-    Walk(root_, root);
+    Walk(data, root_, root);
     SettleRivals();
     if (!paths_.empty()) DropIdleRoles();
     if (pass == 0) SetFunction(function);

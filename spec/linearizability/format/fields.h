@@ -95,12 +95,12 @@ class FieldFinder {
 
  private:
   Column& ChildOf(Column& parent, std::string_view name, uint32_t value);
-  void Walk(Column& parent, uint32_t collection);
+  void Walk(Data& data, Column& parent, uint32_t collection);
   // Returns true if a declared model selects the field from `object`, and it has no further role.
   bool AddForModel(const Column& parent, const Column& column, uint32_t object);
   // Returns false if the map gives the field no role.
-  bool AddMapped(Column& column, uint32_t value);
-  void AddDocumented(Column& column, uint32_t value);
+  bool AddMapped(Data& data, Column& column, uint32_t value);
+  void AddDocumented(Data& data, Column& column, uint32_t value);
   // Leaves each role to the map's field, or else to the best of the documented names.
   void SettleRivals();
   // Drops an op that is also the phase of a return, as "read_ok" is, and a null in another function's field.
@@ -112,7 +112,6 @@ class FieldFinder {
   std::vector<FieldMap::Path> paths_;  // This has the paths of the map, and the ignored fields.
   bool depends_on_function_;
   Column root_;
-  Data* data_ = nullptr;               // This is fields_.data.
   const Column* op_column_ = nullptr;  // This field last named a function.
   Fields fields_;
 };

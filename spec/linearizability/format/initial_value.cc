@@ -5,9 +5,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
-#include "absl/strings/ascii.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -118,8 +118,7 @@ std::optional<std::string> MarkerInPlaceOfNil(const ReadOptions& options, const 
     if (values.TypeOf(value) == ValuePool::Type::kInteger && values.AsInteger(value) == -1) markers.insert("-1");
     if (values.TypeOf(value) != ValuePool::Type::kString) continue;
     const std::string text(values.AsString(value));
-    std::string word = absl::AsciiStrToLower(text);
-    std::erase_if(word, [](char c) { return !absl::ascii_isalnum(c); });
+    const std::string word = LettersOf(text);
     if (text == "-" || IsOneOf(word, {"nil", "null", "none", "na", "missing", "undefined"}) ||
         StatusWord(word) == OutcomeWord::kAbsent)
       markers.insert(text);

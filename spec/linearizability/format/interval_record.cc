@@ -7,6 +7,7 @@
 
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {

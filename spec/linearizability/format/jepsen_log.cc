@@ -8,6 +8,7 @@
 #include "spec/linearizability/format/edn.h"
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/fields.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {

@@ -1,7 +1,7 @@
-// Reads the objects of a file in EDN, JSON or CSV one by one, and finds what they are.
+// Reads the objects of a file in EDN, JSON or CSV one by one.
 //
-// A file is a list of objects, the objects one after the other, an object that wraps such a list, or a table. Errors
-// are InvalidArgument with their place. fields.h finds the roles of an object's fields.
+// A file is a list of objects, the objects one after the other, an object that wraps such a list (wrapper.h), or a
+// table. Errors are InvalidArgument with their place. fields.h finds the roles of an object's fields.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_MAP_FORMATS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_MAP_FORMATS_H_
 
@@ -13,10 +13,12 @@
 #include "absl/status/status.h"
 #include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/event.h"
-#include "spec/linearizability/format/field_names.h"
 #include "spec/linearizability/format/source.h"
 
 namespace lockstep::linearizability::format {
+
+// This function receives an object in data[0], and may refuse it.
+using TakeObject = std::function<absl::Status(Data& data)>;
 
 enum class Syntax : uint8_t { kEdn, kJson, kCsv };
 Syntax SyntaxOf(const Source& source);
@@ -29,16 +31,12 @@ size_t SkipJsonComments(std::string_view text, size_t at);
 
 // Hands each object of [{...}, ...] or {...} {...} to `take`, which may refuse it. Several arrays may follow each
 // other, and each is a part for `taker`, if that is given.
-absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(Data&)>& take,
-                             EventTaker* taker = nullptr);
+absl::Status ReadJsonObjects(const Source& source, size_t begin, const TakeObject& take, EventTaker* taker = nullptr);
 
 // Hands each object of one file to `take`, which may refuse it. Reports the parts of the file, and the input around the
 // objects, to `taker`.
 absl::Status ReadObjects(const Source& source, Syntax syntax, const ReadOptions& options, EventTaker& taker,
-                         const std::function<absl::Status(Data&)>& take);
-
-// Returns the layout of a file or of joined files, which the map and the first object decide.
-Layout LayoutOf(const Source& source, const ReadOptions& options);
+                         const TakeObject& take);
 
 // Reads the objects as events. An object with a field "lockstep" is a header.
 absl::Status ReadEventObjects(const Source& source, Syntax syntax, EventTaker& taker, const ReadOptions& options);

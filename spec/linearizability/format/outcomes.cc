@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "absl/strings/ascii.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {
@@ -29,14 +30,6 @@ std::string MessageOf(const Data& data, uint32_t index) {
   std::string text = parts.empty() ? Spelling(data[index]) : "";
   for (const uint32_t part : parts) text += (text.empty() ? "" : " ") + Spelling(data[part]);
   return text;
-}
-
-bool IsWordCharacter(char c) { return absl::ascii_isalnum(c) || (c & 0x80) != 0; }
-
-std::string LettersOf(std::string_view text) {
-  std::string letters = InSmallLetters(text);
-  std::erase_if(letters, [](char c) { return !IsWordCharacter(c); });
-  return letters;
 }
 
 bool SaysNoResponse(std::string_view text) {

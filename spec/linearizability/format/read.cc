@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/assembler.h"
 #include "spec/linearizability/format/edn.h"
@@ -13,6 +14,7 @@
 #include "spec/linearizability/format/initial_value.h"
 #include "spec/linearizability/format/intervals.h"
 #include "spec/linearizability/format/jepsen_log.h"
+#include "spec/linearizability/format/layout.h"
 #include "spec/linearizability/format/map_formats.h"
 #include "spec/linearizability/format/protobuf.h"
 #include "spec/linearizability/format/survey.h"
@@ -27,11 +29,14 @@ size_t FirstCharacter(std::string_view text, size_t at) {
   return scanner.offset();
 }
 
-absl::StatusOr<HistoryFile> ReadAs(const Source& source, Format format, const ReadOptions& options) {
+// Sets `has_quoted_integer` if it reads a string such as "7", even if it then fails.
+absl::StatusOr<HistoryFile> ReadAs(const Source& source, Format format, const ReadOptions& options,
+                                   bool& has_quoted_integer) {
   if (format == Format::kIntervals) {
     if (absl::Status status = RefuseUnknowns(source, options); !status.ok()) return status;
   }
   Assembler assembler(source, format, options);
+  const absl::Cleanup note = [&] { has_quoted_integer |= assembler.has_quoted_integer(); };
   bool has_ties = false;
   HistoryFile notes;
   const absl::Status status = format == Format::kIntervals
@@ -217,20 +222,22 @@ absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, 
 absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions& options) {
   absl::StatusOr<Format> format = options.format ? *options.format : DetectFormat(source, options);
   if (!format.ok()) return format.status();
-  absl::StatusOr<HistoryFile> file = ReadAs(source, *format, options);
+  bool has_quoted_integer = false;
+  absl::StatusOr<HistoryFile> file = ReadAs(source, *format, options, has_quoted_integer);
   if (IsRefusalOfUnknowns(file.status())) return file;
   if (!options.independent && (!file.ok() || file->looks_independent)) {
     // Only jepsen.independent asks for [key nil]: then every value is a pair. Where one is not, it was not meant so.
     ReadOptions pairs = options;
     pairs.independent = true;
-    absl::StatusOr<HistoryFile> as_pairs = ReadAs(source, *format, pairs);
+    absl::StatusOr<HistoryFile> as_pairs = ReadAs(source, *format, pairs, has_quoted_integer);
     if (as_pairs.ok() && as_pairs->looks_independent) {
       file = std::move(as_pairs);
       file->assumed.push_back(
           "values are pairs [key value], as jepsen.independent writes them (some reads ask for [key nil])");
     }
   }
-  if ((!file.ok() || file->quotes_integers) && options.value_types_differ == false && !options.unquotes_integers) {
+  const bool may_need_unquoting = file.ok() ? file->quotes_integers : has_quoted_integer;
+  if (may_need_unquoting && options.value_types_differ == false && !options.unquotes_integers) {
     ReadOptions merged = options;
     merged.unquotes_integers = true;
     return ReadHistory(source, merged);

@@ -8,7 +8,9 @@
 #include "spec/linearizability/format/edn.h"
 #include "spec/linearizability/format/event_time.h"
 #include "spec/linearizability/format/json.h"
+#include "spec/linearizability/format/layout.h"
 #include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 namespace {

@@ -12,6 +12,7 @@
 #include "spec/linearizability/format/interval_record.h"
 #include "spec/linearizability/format/numbers.h"
 #include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 namespace {

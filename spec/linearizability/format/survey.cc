@@ -7,10 +7,12 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/ignored_input.h"
+#include "spec/linearizability/format/layout.h"
 #include "spec/linearizability/format/map_formats.h"
 #include "spec/linearizability/format/outcomes.h"
 #include "spec/linearizability/format/record_list.h"
 #include "spec/linearizability/format/record_times.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {

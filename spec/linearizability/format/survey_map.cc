@@ -12,6 +12,7 @@
 #include "spec/linearizability/format/event_order.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/outcomes.h"
+#include "spec/linearizability/format/spelling.h"
 #include "spec/linearizability/format/survey.h"
 #include "spec/linearizability/format/value_reader.h"
 #include "spec/linearizability/one_line.h"

@@ -5,6 +5,7 @@
 
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/numbers.h"
+#include "spec/linearizability/format/spelling.h"
 
 namespace lockstep::linearizability::format {
 namespace {

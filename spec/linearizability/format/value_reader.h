@@ -65,6 +65,7 @@ class ValueReader {
 
   // Returns true if the strings that spell integers and the integers themselves lie in overlapping ranges.
   bool quotes_integers() const { return quoted_.least <= integers_.most && integers_.least <= quoted_.most; }
+  bool has_quoted_integer() const { return quoted_.least <= quoted_.most; }
   void set_unquotes_integers(bool unquotes) { unquotes_integers_ = unquotes; }
 
   // [first end]: two key names, the end excluded; an end of nil means "to the last key".
