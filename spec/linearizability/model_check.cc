@@ -75,8 +75,8 @@ VerifiedAnswer CheckCalls(std::span<const Call> calls, std::span<const uint32_t>
   }
 }
 
-std::optional<Impasse> FindImpasse(std::span<const Call> calls, std::span<const uint32_t> alike, Model& model,
-                                   Position event, Meter& meter) {
+std::optional<Impasse> FindImpasse(std::span<const Call> calls, Position event,
+                                   const std::function<Answer(Position end)>& check_until) {
   std::vector<Call> responses;
   for (const Call& call : calls) {
     if (call.complete != kNever && call.complete <= event) responses.push_back(call);
@@ -91,11 +91,7 @@ std::optional<Impasse> FindImpasse(std::span<const Call> calls, std::span<const 
   for (size_t bad = responses.size(); good + 1 < bad;) {
     const size_t count = event != kNever ? bad - 1 : (good + bad) / 2;
     const Position end = responses[count - 1].complete;
-    std::vector<Call> begun(calls.begin(), std::ranges::lower_bound(calls, end, {}, &Call::invoke));
-    for (Call& call : begun) {
-      if (call.complete > end) call = {call.id, call.invoke};
-    }
-    VerifiedAnswer answer = CheckCalls(begun, alike.first(std::min(alike.size(), begun.size())), model, meter);
+    Answer answer = check_until(end);
     if (answer.decision == Decision::kExhausted) return std::nullopt;
     if (answer.decision == Decision::kLinearizable) {
       good = count;
@@ -108,6 +104,17 @@ std::optional<Impasse> FindImpasse(std::span<const Call> calls, std::span<const 
   }
   impasse.stuck = responses[good].id;
   return impasse;
+}
+
+std::optional<Impasse> FindImpasse(std::span<const Call> calls, std::span<const uint32_t> alike, Model& model,
+                                   Position event, Meter& meter) {
+  return FindImpasse(calls, event, [&](Position end) -> Answer {
+    std::vector<Call> begun(calls.begin(), std::ranges::lower_bound(calls, end, {}, &Call::invoke));
+    for (Call& call : begun) {
+      if (call.complete > end) call = {call.id, call.invoke};
+    }
+    return CheckCalls(begun, alike.first(std::min(alike.size(), begun.size())), model, meter);
+  });
 }
 
 Meter MeterForImpasse(const Meter& meter, size_t calls) {

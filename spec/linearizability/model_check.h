@@ -31,9 +31,12 @@ absl::Status VerifyCalls(std::span<const Call> calls, Model& model, const Order&
 // identical calls are known. Requires: `calls` are in order of invocation.
 VerifiedAnswer CheckCalls(std::span<const Call> calls, std::span<const uint32_t> alike, Model& model, Meter& meter);
 
-// Finds the first response that no order explains, and an order that explains those before it. Returns nullopt if the
-// budget ends first. Requires: as for CheckCalls, and the calls are not linearizable up to `event`, which is a
-// completion or kNever.
+// Finds the first response that no order explains, and an order that explains those before it. `check_until` decides
+// the history up to and including the event `end`. Returns nullopt if one of its answers is kExhausted.
+// Requires: the calls are not linearizable up to `event`, which is a completion or kNever.
+std::optional<Impasse> FindImpasse(std::span<const Call> calls, Position event,
+                                   const std::function<Answer(Position end)>& check_until);
+// Works likewise, and decides with CheckCalls.
 std::optional<Impasse> FindImpasse(std::span<const Call> calls, std::span<const uint32_t> alike, Model& model,
                                    Position event, Meter& meter);
 // Returns a meter for FindImpasse that keeps it from taking much longer than the check, which `meter` has counted.
