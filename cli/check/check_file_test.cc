@@ -257,7 +257,7 @@ TEST(CheckFileTest, AFailureMayMeanSeveralThings) {
   const std::string flagged = Flat({first + ",'ok':true", second + ",'ok':false", get + "5,'ok':true"});
   const std::string cas = "'op':'cas','value':[4,5],";
   Expect({
-      {refused, 3, "fail=no leader"},
+      {refused, 3, "fail=no\\ leader"},
       {refused, 1, "", "", "fail=no leader"},
       {refused, 0, "", "", "unknown=no leader"},
       {Flat({first, second + ",'status':'fail','error':'no leader'", get + "4"}), 0},
@@ -269,7 +269,7 @@ TEST(CheckFileTest, AFailureMayMeanSeveralThings) {
       {Flat({first, cas + "'status':'fail'", get + "4"}), 3, "--failed-cas=dropped"},
       {Flat({first, cas + "'status':'fail'", get + "5"}), 1},
       {Flat({first, cas + "'status':'fail','error':'no leader'", get + "4"}), 0},
-      {Flat({first, cas + "'status':'fail','error':'no leader'", get + "5"}), 3, "fail=no leader"},
+      {Flat({first, cas + "'status':'fail','error':'no leader'", get + "5"}), 3, "fail=no\\ leader"},
       {Flat({first, cas + "'ok':false", get + "4"}), 1},
   });
 }
