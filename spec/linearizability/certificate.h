@@ -1,5 +1,4 @@
-// What an engine says about one component of a history, and the evidence that a
-// checker can verify without it.
+// The evidence for a verdict, which a checker can verify without the engines.
 //
 // Idea: "linearizable" is proved by an order per component. "Not linearizable"
 // is proved by a conflict: a few of the operations that no order fits, chosen
@@ -9,19 +8,12 @@
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_CERTIFICATE_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_CERTIFICATE_H_
 
-#include <string>
+#include <cstdint>
 #include <vector>
 
 #include "spec/linearizability/history.h"
 
 namespace lockstep::linearizability {
-
-enum class Decision : uint8_t {
-  kLinearizable,
-  kNotLinearizable,
-  kInapplicable,  // this engine does not handle such a history
-  kExhausted,     // the budget ended first
-};
 
 // A component's operations in a legal order. Operations that say nothing are
 // left out.
@@ -43,17 +35,6 @@ struct ConflictItem {
 
 // Operations that no order fits. Ascending ids, all of one component.
 using Conflict = std::vector<ConflictItem>;
-
-// An engine's answer.
-struct Answer {
-  Decision decision = Decision::kInapplicable;
-  Order order;              // kLinearizable, if asked for
-  Conflict conflict;        // kNotLinearizable, if the engine knows a small one; need
-                            // not be minimal
-  Position event = kNever;  // kNotLinearizable: the history up to this event is
-                            // already impossible, where known; kExhausted: the
-                            // event that was reached
-};
 
 }  // namespace lockstep::linearizability
 

@@ -17,6 +17,7 @@
 #include "spec/linearizability/refute.h"
 #include "spec/linearizability/set.h"
 #include "spec/linearizability/validate.h"
+#include "spec/linearizability/witness.h"
 #include "spec/linearizability/zones.h"
 
 namespace lockstep::linearizability {

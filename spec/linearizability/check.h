@@ -10,16 +10,28 @@
 #define LOCKSTEP_SPEC_LINEARIZABILITY_CHECK_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/history.h"
-#include "spec/linearizability/witness.h"
 
 namespace lockstep::linearizability {
+
+// A Budget counts steps and bytes, and not time, so that a verdict is the same on every machine.
+struct Budget {
+  // A step looks at one configuration. The default is about a minute on a
+  // machine of 2020.
+  uint64_t steps = 400'000'000;
+  // What engines keep beside the history: configurations, memory of visited
+  // ones, states.
+  uint64_t bytes = uint64_t{4} << 30;
+};
+
+// Asked now and then; true ends the work as if the steps were used up. For whoever has a clock.
+using Expired = std::function<bool()>;
 
 struct CheckOptions {
   Semantics semantics;
@@ -37,6 +49,14 @@ enum class Verdict : uint8_t { kLinearizable, kNotLinearizable, kUnknown };
 
 // The stage that had the last word on a component.
 enum class Stage : uint8_t { kWitness, kZones, kFrontier, kStateFrontier, kSearch, kQueue };
+
+// LogOrder says whether the order of the system's own log explains the history.
+enum class LogOrder : uint8_t {
+  kNotGiven,  // some definite operation has no index
+  kFollowed,  // the log's order explains every answer
+  kViolated,  // no order that follows the log's explains the answers, or it contradicts real time
+  kUndecided  // operations of unknown outcome leave it open
+};
 
 struct CheckResult {
   Verdict verdict = Verdict::kUnknown;

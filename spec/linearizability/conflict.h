@@ -12,9 +12,9 @@
 #include <span>
 
 #include "spec/linearizability/access.h"
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 
 namespace lockstep::linearizability {
 

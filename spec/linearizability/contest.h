@@ -18,10 +18,11 @@
 #include <vector>
 
 #include "spec/linearizability/access.h"
-#include "spec/linearizability/budget.h"
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/counter.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/model.h"
 #include "spec/linearizability/search.h"
 #include "spec/linearizability/state_frontier.h"

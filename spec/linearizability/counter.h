@@ -11,9 +11,10 @@
 #include <optional>
 #include <span>
 
-#include "spec/linearizability/budget.h"
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 
 namespace lockstep::linearizability {
 

@@ -26,8 +26,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "spec/linearizability/access.h"
-#include "spec/linearizability/budget.h"
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
+#include "spec/linearizability/meter.h"
 
 namespace lockstep::linearizability {
 

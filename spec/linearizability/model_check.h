@@ -10,9 +10,10 @@
 #include <span>
 
 #include "absl/status/status.h"
-#include "spec/linearizability/budget.h"
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/impasse.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/model.h"
 #include "spec/linearizability/state_frontier.h"
 

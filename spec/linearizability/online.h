@@ -18,9 +18,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/frontier.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 
 namespace lockstep::linearizability {
 

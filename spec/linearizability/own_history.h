@@ -33,7 +33,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/check.h"
 #include "spec/linearizability/history.h"

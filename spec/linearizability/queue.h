@@ -5,6 +5,7 @@
 
 #include <span>
 
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/history.h"
 

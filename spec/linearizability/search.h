@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/state_frontier.h"
 #include "spec/linearizability/state_table.h"

@@ -12,7 +12,7 @@
 #include <span>
 #include <vector>
 
-#include "spec/linearizability/budget.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/model.h"
 
 namespace lockstep::linearizability {

@@ -16,8 +16,9 @@
 #include <vector>
 
 #include "spec/linearizability/access.h"
-#include "spec/linearizability/budget.h"
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
+#include "spec/linearizability/meter.h"
 
 namespace lockstep::linearizability {
 

@@ -14,17 +14,11 @@
 #include <vector>
 
 #include "spec/linearizability/certificate.h"
+#include "spec/linearizability/check.h"
 #include "spec/linearizability/history.h"
 #include "spec/linearizability/model.h"
 
 namespace lockstep::linearizability {
-
-enum class LogOrder : uint8_t {
-  kNotGiven,  // some definite operation has no index
-  kFollowed,  // the log's order explains every answer
-  kViolated,  // no order that follows the log's explains the answers, or it contradicts real time
-  kUndecided  // operations of unknown outcome leave it open
-};
 
 struct WitnessResult {
   LogOrder log_order = LogOrder::kNotGiven;

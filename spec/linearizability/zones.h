@@ -19,6 +19,7 @@
 #include <span>
 
 #include "spec/linearizability/access.h"
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
 
 namespace lockstep::linearizability {

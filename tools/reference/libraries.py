@@ -48,7 +48,9 @@ LIBRARIES = {
         "`Step` cannot fail; it reports a refused request as an effect.",
         "core/start.h core/step.h core/input.h core/effect.h core/options.h core/types.h core/configuration.h"),
     "check": Library("Use each history and builder from one thread at a time.", STATUS,
-                     "spec/linearizability/check.h spec/linearizability/history.h spec/linearizability/budget.h"),
+                     """spec/linearizability/check.h spec/linearizability/history.h spec/linearizability/value.h
+                     spec/linearizability/certificate.h spec/linearizability/own_history.h
+                     spec/linearizability/own_model.h"""),
     "sim": Library("All code of one run executes on one thread. `Main` and `Fuzz` fork.", VIOLATIONS,
                    "sim/own/modelled_application.h"),
     "sim_disk": Library("Only the code of a simulated run may make these calls.", VIOLATIONS),

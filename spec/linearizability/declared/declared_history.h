@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/check.h"
 #include "spec/linearizability/declared/declared_model.h"
 #include "spec/linearizability/format/history_file.h"
@@ -37,7 +36,7 @@ struct DeclaredVerdict {
   OwnReport report;
 };
 
-// Reads `source` as ReadHistory does and checks it. `expired` may be null; see budget.h.
+// Reads `source` as ReadHistory does and checks it. `expired` may be null; see check.h.
 // Errors: InvalidArgument with a position in the history if an event matches no rule; with a position in the model if
 // no order was found and a rule could not be evaluated; and for options that apply only to built-in models.
 absl::StatusOr<DeclaredVerdict> CheckDeclared(const format::Source& source, const format::ReadOptions& options,

@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/declared/declared_model.h"
 #include "spec/linearizability/declared/state_store.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/model.h"
 
 namespace lockstep::linearizability::declared {

@@ -8,7 +8,6 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/check.h"
 #include "spec/linearizability/format/etcd_report.h"
 
@@ -23,7 +22,7 @@ struct EtcdVerdict {
   absl::Status error;       // The verdict is kUnknown with this error if the verifier rejected the witness.
 };
 
-// Checks the operations of `report` within `budget`. `expired` may be null; see budget.h.
+// Checks the operations of `report` within `budget`. `expired` may be null; see check.h.
 EtcdVerdict CheckEtcdReport(const format::EtcdReport& report, const Budget& budget, const Expired* expired = nullptr);
 
 }  // namespace lockstep::linearizability::etcd

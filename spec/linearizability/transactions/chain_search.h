@@ -9,8 +9,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "spec/linearizability/budget.h"
+#include "spec/linearizability/answer.h"
 #include "spec/linearizability/certificate.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/transactions/point_order.h"
 
 namespace lockstep::linearizability::transactions {

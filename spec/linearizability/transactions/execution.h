@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/transactions/anomaly.h"
 
 namespace lockstep::linearizability::transactions {

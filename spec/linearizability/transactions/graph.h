@@ -7,8 +7,8 @@
 #include <span>
 #include <vector>
 
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 
 namespace lockstep::linearizability::transactions {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/transactions/anomaly.h"
 #include "spec/linearizability/transactions/graph.h"
 

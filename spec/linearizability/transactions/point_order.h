@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "spec/linearizability/budget.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/transactions/graph.h"
 
 namespace lockstep::linearizability::transactions {

@@ -14,9 +14,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/transactions/inference.h"
 
 namespace lockstep::linearizability::transactions {

@@ -6,9 +6,9 @@
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_VISIBILITY_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_VISIBILITY_H_
 
-#include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/history.h"
+#include "spec/linearizability/meter.h"
 #include "spec/linearizability/transactions/inference.h"
 
 namespace lockstep::linearizability::transactions {

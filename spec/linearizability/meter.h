@@ -1,11 +1,11 @@
-// One deterministic budget of steps and bytes, so that a verdict is the same on every machine.
+// A Meter counts the steps and bytes of a Budget (check.h), so that a verdict is the same on every machine.
 //
 // Idea: an engine counts what it does, not how long it takes, and its containers count what they allocate. The same
 // history and budget give the same verdict everywhere; "unknown" says at which event the budget ended.
 // Contract: Spend returns false once the steps are used up, and from then on. A Metered container that would exceed the
 // bytes throws std::bad_alloc, as it does where the machine has no more: an engine gives up at either.
-#ifndef LOCKSTEP_SPEC_LINEARIZABILITY_BUDGET_H_
-#define LOCKSTEP_SPEC_LINEARIZABILITY_BUDGET_H_
+#ifndef LOCKSTEP_SPEC_LINEARIZABILITY_METER_H_
+#define LOCKSTEP_SPEC_LINEARIZABILITY_METER_H_
 
 #include <algorithm>
 #include <cstddef>
@@ -19,20 +19,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "spec/linearizability/check.h"
 
 namespace lockstep::linearizability {
-
-struct Budget {
-  // A step looks at one configuration. The default is about a minute on a
-  // machine of 2020.
-  uint64_t steps = 400'000'000;
-  // What engines keep beside the history: configurations, memory of visited
-  // ones, states.
-  uint64_t bytes = uint64_t{4} << 30;
-};
-
-// Asked now and then; true ends the work as if the steps were used up. For whoever has a clock.
-using Expired = std::function<bool()>;
 
 class Meter {
  public:
@@ -142,4 +131,4 @@ void MakeRoom(const Table& table, const Meter& meter) {
 
 }  // namespace lockstep::linearizability
 
-#endif  // LOCKSTEP_SPEC_LINEARIZABILITY_BUDGET_H_
+#endif  // LOCKSTEP_SPEC_LINEARIZABILITY_METER_H_
