@@ -12,12 +12,7 @@ struct TlsFiles {
   std::string authority = {};    // Holds the certificate of the CA that signs the other side's.
   std::string revoked = {};      // The CA's certificate revocation list, in PEM or DER, is optional.
 
-  // Converts to a struct that has other names for the same files.
-  template <typename Options>
-  requires requires(const TlsFiles& files) { Options::FromTlsFiles(files); }
-  operator Options() const {  // NOLINT(google-explicit-constructor)
-    return Options::FromTlsFiles(*this);
-  }
+  friend bool operator==(const TlsFiles&, const TlsFiles&) = default;
 };
 
 }  // namespace lockstep::runtime

@@ -30,25 +30,12 @@ class Dispatcher;
 class RemoteLoop;
 }  // namespace internal
 
-// TlsOptions holds the paths of PEM files. The files are read again when they change.
-struct TlsOptions {
-  std::string cert_file = {};
-  std::string key_file = {};
-  std::string ca_file = {};   // Holds the CA that signs the other side's certificates.
-  std::string crl_file = {};  // The CA's certificate revocation list is optional.
-
-  // This function lets a program assign TlsFiles to any option of this type.
-  static TlsOptions FromTlsFiles(const TlsFiles& files) {
-    return {files.certificate, files.key, files.authority, files.revoked};
-  }
-  bool empty() const { return cert_file.empty() && key_file.empty() && ca_file.empty() && crl_file.empty(); }
-};
-
 struct ClientOptions {
   // Lists the client URLs of one cluster: http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH.
   std::vector<std::string> endpoints = {};
-  // The certificate and the key are optional. Without `ca_file`, the system's authorities are trusted.
-  TlsOptions tls = {};
+  // The certificate and the key are optional. Without `authority`, the system's authorities are trusted. The files are
+  // read again when they change.
+  TlsFiles tls = {};
   Credentials credentials = {};
   std::chrono::milliseconds default_timeout = std::chrono::seconds(5);
 };

@@ -14,21 +14,20 @@ namespace {
 absl::Status ClientClosed() { return absl::CancelledError("the client has been destroyed"); }
 
 // Returns null if no endpoint uses TLS.
-absl::StatusOr<std::shared_ptr<runtime::TlsContext>> LoadTls(const TlsOptions& tls,
+absl::StatusOr<std::shared_ptr<runtime::TlsContext>> LoadTls(const TlsFiles& tls,
                                                              const std::vector<runtime::Url>& urls) {
   const bool is_secure = urls.front().is_secure;
   if (std::ranges::count(urls, is_secure, &runtime::Url::is_secure) != std::ssize(urls)) {
     return absl::InvalidArgumentError("ClientOptions::endpoints: either all or none of them must use TLS");
   }
-  if (!is_secure && !tls.empty()) {
+  if (!is_secure && tls != TlsFiles()) {
     return absl::InvalidArgumentError("ClientOptions::tls is set, so the endpoints must be https:// or unixs:// URLs");
   }
-  if (tls.cert_file.empty() != tls.key_file.empty()) {
-    return absl::InvalidArgumentError("ClientOptions::tls: set both cert_file and key_file, or neither");
+  if (tls.certificate.empty() != tls.key.empty()) {
+    return absl::InvalidArgumentError("ClientOptions::tls: set both `certificate` and `key`, or neither");
   }
   if (!is_secure) return nullptr;
-  return runtime::TlsContext::Load({tls.cert_file, tls.key_file, tls.ca_file, tls.crl_file},
-                                   {.allows_tls_1_2 = true, .checks_host = true, .is_grpc_client = true});
+  return runtime::TlsContext::Load(tls, {.allows_tls_1_2 = true, .checks_host = true, .is_grpc_client = true});
 }
 
 }  // namespace

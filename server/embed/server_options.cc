@@ -58,11 +58,11 @@ absl::Status CheckHostAndPort(const std::string& option, const std::string& addr
 // Requires: `url` is empty or valid.
 bool IsSecure(const std::string& url) { return !url.empty() && runtime::ParseUrl(url)->is_secure; }
 
-absl::Status CheckTlsOptions(const std::string& option, const TlsOptions& tls, bool is_needed) {
-  if (is_needed && (tls.cert_file.empty() || tls.key_file.empty())) {
-    return BadOption(option, "an https:// or unixs:// URL needs cert_file and key_file");
+absl::Status CheckTlsFiles(const std::string& option, const TlsFiles& tls, bool is_needed) {
+  if (is_needed && (tls.certificate.empty() || tls.key.empty())) {
+    return BadOption(option, "an https:// or unixs:// URL needs a certificate and a key");
   }
-  if (!is_needed && !tls.empty()) {
+  if (!is_needed && tls != TlsFiles()) {
     return BadOption(option, "it is set, but the URL is neither https:// nor unixs://");
   }
   return absl::OkStatus();
@@ -88,9 +88,9 @@ absl::Status CheckCluster(const ServerOptions& options) {
 }
 
 absl::Status CheckZooKeeperOptions(const ServerOptions& options) {
-  const TlsOptions& tls = options.client_tls;
-  if (!options.secure_zookeeper_address.empty() && (tls.cert_file.empty() || tls.key_file.empty())) {
-    return BadOption("client_tls", "secure_zookeeper_address needs cert_file and key_file");
+  const TlsFiles& tls = options.client_tls;
+  if (!options.secure_zookeeper_address.empty() && (tls.certificate.empty() || tls.key.empty())) {
+    return BadOption("client_tls", "secure_zookeeper_address needs a certificate and a key");
   }
   absl::Status status = CheckHostAndPort("zookeeper_address", options.zookeeper_address);
   status.Update(CheckHostAndPort("secure_zookeeper_address", options.secure_zookeeper_address));
@@ -101,9 +101,9 @@ absl::Status CheckOptions(const ServerOptions& options) {
   if (options.data_dir.empty()) return BadOption("data_dir", "it is required");
   if (absl::Status status = CheckUrls(options); !status.ok()) return status;
   absl::Status status = CheckCluster(options);
-  status.Update(CheckTlsOptions("peer_tls", options.peer_tls, IsSecure(options.peer_url)));
+  status.Update(CheckTlsFiles("peer_tls", options.peer_tls, IsSecure(options.peer_url)));
   status.Update(CheckZooKeeperOptions(options));
-  status.Update(CheckTlsOptions(
+  status.Update(CheckTlsFiles(
       "client_tls", options.client_tls,
       IsSecure(options.client_url) || IsSecure(options.metrics_url) || !options.secure_zookeeper_address.empty()));
   if (!status.ok()) return status;
@@ -129,9 +129,9 @@ const std::string& FirstSet(const std::string& first, const std::string& second)
   return first.empty() ? second : first;
 }
 
-runtime::TlsSettings TlsSettingsOf(const TlsOptions& tls) {
-  return {.files = {tls.cert_file, tls.key_file, tls.ca_file, tls.crl_file},
-          .demands_certificates = !tls.ca_file.empty()};
+runtime::TlsSettings TlsSettingsOf(const TlsFiles& tls) {
+  return {.files = {tls.certificate, tls.key, tls.authority, tls.revoked},
+          .demands_certificates = !tls.authority.empty()};
 }
 
 void SetAddresses(const ServerOptions& options, Settings& settings) {

@@ -43,8 +43,9 @@ struct ServerOptions {
   std::string cluster_token = "etcd-cluster";
   // If true, the member joins a running cluster, to which Client::AddLearner has added it.
   bool join_existing = false;
-  // If `peer_tls.ca_file` is set, members verify each other's certificates.
-  TlsOptions peer_tls = {};
+  // If `peer_tls.authority` is set, members verify each other's certificates. The files of `peer_tls` and
+  // `client_tls` are read again when they change.
+  TlsFiles peer_tls = {};
   std::chrono::milliseconds election_timeout = std::chrono::milliseconds(1000);
 
   // ---- Ports for clients in other processes.
@@ -53,8 +54,8 @@ struct ServerOptions {
   // returns.
   std::string client_url = {};
   std::string advertise_client_url = {};  // The default is `client_url`.
-  // If `ca_file` is set, each client must present a certificate, whose common name is the client's user name.
-  TlsOptions client_tls = {};
+  // If `authority` is set, each client must present a certificate, whose common name is the client's user name.
+  TlsFiles client_tls = {};
   // If this URL is set, the member serves /metrics and /health at it. The client URL serves them too.
   std::string metrics_url = {};
   // If this HOST:PORT is set, the member serves ZooKeeper's clients at it. Port 0 selects a free port, which

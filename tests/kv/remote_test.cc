@@ -48,17 +48,17 @@ TEST_P(RemoteTest, AWatchMissesNothingWhileEachMemberFails) {
 }
 
 TEST_P(RemoteTest, LogsInOverTls) {
-  const TlsOptions tls = NewCertificates();
-  DaemonCluster cluster(program(), 1, tls.cert_file, tls.key_file);
+  const TlsFiles tls = NewCertificates();
+  DaemonCluster cluster(program(), 1, tls.certificate, tls.key);
   ClientOptions options{.endpoints = cluster.client_urls(),
-                        .tls = {.ca_file = tls.ca_file},
+                        .tls = {.authority = tls.authority},
                         .credentials = {"root", "secret"},
                         .default_timeout = kTimeout};
   const auto client = Must(Client::Connect(options));
   Must(client->WaitUntilReady());
   Must(client->Put("key", "before"));
   const std::string etcdctl =
-      "etcdctl --command-timeout=60s --cacert=" + tls.ca_file + " --endpoints=" + options.endpoints[0];
+      "etcdctl --command-timeout=60s --cacert=" + tls.authority + " --endpoints=" + options.endpoints[0];
   ASSERT_THAT(Shell(etcdctl + " user add root:secret && " + etcdctl + " auth enable"),
               HasSubstr("Authentication Enabled"));
   Watcher watcher = Must(Must(Client::Connect(options))->Watch("key"));
@@ -75,7 +75,7 @@ TEST_P(RemoteTest, LogsInOverTls) {
   EXPECT_THAT(denied.status().ToString(), HasSubstr("authentication failed"));
   EXPECT_EQ(denied.outcome(), Outcome::kRefused);
 
-  options.tls.ca_file = NewCertificates().ca_file;
+  options.tls.authority = NewCertificates().authority;
   const Result<PutResponse> untrusted =
       Must(Client::Connect(options))->Put("key", "untrusted", {}, std::chrono::seconds(2));
   EXPECT_THAT(untrusted.status().ToString(), HasSubstr("certificate"));
@@ -91,9 +91,9 @@ TEST(ConnectTest, RefusesWrongOptions) {
   for (const ClientOptions& options : {ClientOptions{},
                                        {.endpoints = {url.substr(7)}},
                                        {.endpoints = {url, secure}},
-                                       {.endpoints = {url}, .tls = {.ca_file = "ca.pem"}},
-                                       {.endpoints = {secure}, .tls = {.cert_file = "cert.pem"}},
-                                       {.endpoints = {secure}, .tls = {.ca_file = "missing.pem"}}}) {
+                                       {.endpoints = {url}, .tls = {.authority = "ca.pem"}},
+                                       {.endpoints = {secure}, .tls = {.certificate = "cert.pem"}},
+                                       {.endpoints = {secure}, .tls = {.authority = "missing.pem"}}}) {
     EXPECT_TRUE(absl::IsInvalidArgument(Client::Connect(options).status()));
   }
 }

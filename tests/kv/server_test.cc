@@ -56,7 +56,7 @@ TEST(ServerTest, NamesTheWrongOption) {
       {"data_dir", [](ServerOptions& o) { o.data_dir = ""; }},
       {"client_url", [](ServerOptions& o) { o.client_url = "127.0.0.1:0"; }},
       {"client_tls", [](ServerOptions& o) { o.client_url = "https://127.0.0.1:0"; }},
-      {"peer_tls", [](ServerOptions& o) { o.peer_tls.ca_file = "ca.pem"; }},
+      {"peer_tls", [](ServerOptions& o) { o.peer_tls.authority = "ca.pem"; }},
       {"peer_url", [](ServerOptions& o) { o.join_existing = true; }},
       {"enable_auth", [](ServerOptions& o) { o.enable_auth = true; }},
       {"election_timeout", [](ServerOptions& o) { o.election_timeout = milliseconds(0); }},
@@ -143,7 +143,7 @@ TEST(ServerTest, RefusesCallsBeyondItsLimit) {
 }
 
 TEST(ServerTest, ThreeMembersWithTlsServeOnEveryMemberAndAreRestored) {
-  const TlsOptions tls = NewCertificates();
+  const TlsFiles tls = NewCertificates();
   std::vector<ServerOptions> cluster = ClusterOptions(3);
   for (ServerOptions& options : cluster) {
     options.peer_tls = tls;
@@ -269,8 +269,8 @@ TEST(ServerTest, AsksClientsForCertificates) {
   const auto server = Must(Server::Start(options));
   Must(Must(Client::Connect({.endpoints = {server->client_url()}, .tls = options.client_tls}))
            ->Put("a", "1", {}, kTimeout));
-  const auto stranger = Must(
-      Client::Connect({.endpoints = {server->client_url()}, .tls = TlsFiles{.authority = options.client_tls.ca_file}}));
+  const auto stranger = Must(Client::Connect(
+      {.endpoints = {server->client_url()}, .tls = TlsFiles{.authority = options.client_tls.authority}}));
   EXPECT_EQ(stranger->Put("a", "2", {}, milliseconds(500)).outcome(), Outcome::kRefused);
   EXPECT_EQ(ValueOf(server->client(), "a"), "1");
 }

@@ -72,7 +72,7 @@ std::string Shell(const std::string& command) {
   return output;
 }
 
-TlsOptions NewCertificates() {
+TlsFiles NewCertificates() {
   const std::string directory = NewDirectory();
   const std::string request = " && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 ";
   Shell(

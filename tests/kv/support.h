@@ -50,7 +50,7 @@ bool Eventually(const std::function<bool()>& attempt);
 std::string Shell(const std::string& command);
 // Creates a CA, and a certificate with the common name "root" that both client and server can use. It is valid for
 // 127.0.0.1 and for the host of FreeUrls.
-TlsOptions NewCertificates();
+TlsFiles NewCertificates();
 
 }  // namespace lockstep::kv
 

@@ -23,9 +23,9 @@ using znodes::OpCode;
 // ZooKeeperClient has one session, and one request in flight.
 class ZooKeeperClient final : private runtime::ConnectionHandler {
  public:
-  // The client uses TLS if `tls.ca_file` is set, and presents a certificate if `tls.cert_file` is set.
+  // The client uses TLS if `tls.authority` is set, and presents a certificate if `tls.certificate` is set.
   // It resumes the session of `former`, unless that is null.
-  explicit ZooKeeperClient(const std::string& address, const TlsOptions& tls = {},
+  explicit ZooKeeperClient(const std::string& address, const TlsFiles& tls = {},
                            const ZooKeeperClient* former = nullptr)
       : network_(loop_, LoadContext(tls)), connection_(network_.Connect(address, *this)) {
     std::string handshake;
@@ -73,12 +73,12 @@ class ZooKeeperClient final : private runtime::ConnectionHandler {
   }
 
  private:
-  static std::shared_ptr<runtime::TlsContext> LoadContext(const TlsOptions& tls) {
-    if (tls.ca_file.empty()) return nullptr;
+  static std::shared_ptr<runtime::TlsContext> LoadContext(const TlsFiles& tls) {
+    if (tls.authority.empty()) return nullptr;
     // TlsContext allows only gRPC clients to have no certificate, so a client without one sets `is_grpc_client`. It
     // then offers HTTP/2 in the TLS handshake, which the ZooKeeper port must ignore.
-    return Must(runtime::TlsContext::Load({tls.cert_file, tls.key_file, tls.ca_file, ""},
-                                          {.checks_host = true, .is_grpc_client = tls.cert_file.empty()}));
+    return Must(runtime::TlsContext::Load({tls.certificate, tls.key, tls.authority, ""},
+                                          {.checks_host = true, .is_grpc_client = tls.certificate.empty()}));
   }
 
   // Sends a frame and returns the next one, or nullopt if the connection is closed first.
@@ -123,7 +123,7 @@ class ZooKeeperClient final : private runtime::ConnectionHandler {
 };
 
 // Retries for at most kTimeout, because a new cluster refuses sessions until it has agreed on its version.
-std::unique_ptr<ZooKeeperClient> OpenSession(const std::string& address, const TlsOptions& tls = {}) {
+std::unique_ptr<ZooKeeperClient> OpenSession(const std::string& address, const TlsFiles& tls = {}) {
   constexpr std::chrono::milliseconds kPause(50);
   for (std::chrono::milliseconds left = kTimeout; left.count() > 0; left -= kPause) {
     auto client = std::make_unique<ZooKeeperClient>(address, tls);
@@ -182,7 +182,7 @@ TEST(ZooKeeperPortTest, ASessionDoesNotSurviveARestore) {
 TEST(ZooKeeperPortTest, ACertificateGivesAnX509Identity) {
   ServerOptions options = WithZooKeeperPort();
   options.secure_zookeeper_address = "127.0.0.1:0";
-  const TlsOptions tls = options.client_tls = NewCertificates();
+  const TlsFiles tls = options.client_tls = NewCertificates();
   const auto server = Must(Server::Start(options));
   const std::string secure_address = server->secure_zookeeper_address();
   const auto secure = OpenSession(secure_address, tls);
@@ -198,21 +198,21 @@ TEST(ZooKeeperPortTest, ACertificateGivesAnX509Identity) {
   EXPECT_EQ(secure->Read("/local"), Error::kOk);
   EXPECT_EQ(plain->Read("/ours"), Error::kNoAuth);
 
-  TlsOptions of_another_authority = NewCertificates();
-  of_another_authority.ca_file = tls.ca_file;
+  TlsFiles of_another_authority = NewCertificates();
+  of_another_authority.authority = tls.authority;
   EXPECT_FALSE(ZooKeeperClient(secure_address, of_another_authority).has_session());
-  EXPECT_FALSE(ZooKeeperClient(secure_address, {.ca_file = tls.ca_file}).has_session());
+  EXPECT_FALSE(ZooKeeperClient(secure_address, {.authority = tls.authority}).has_session());
   EXPECT_FALSE(ZooKeeperClient(secure_address).has_session());
 }
 
 TEST(ZooKeeperPortTest, WithoutAnAuthorityTlsGivesNoIdentity) {
   ServerOptions options = WithZooKeeperPort();
   options.secure_zookeeper_address = std::exchange(options.zookeeper_address, "");
-  const TlsOptions tls = NewCertificates();
-  options.client_tls = {.cert_file = tls.cert_file, .key_file = tls.key_file};
+  const TlsFiles tls = NewCertificates();
+  options.client_tls = {.certificate = tls.certificate, .key = tls.key};
   const auto server = Must(Server::Start(options));
   EXPECT_EQ(server->zookeeper_address(), "");
-  for (const TlsOptions& client_tls : {tls, TlsOptions{.ca_file = tls.ca_file}}) {
+  for (const TlsFiles& client_tls : {tls, TlsFiles{.authority = tls.authority}}) {
     EXPECT_THAT(OpenSession(server->secure_zookeeper_address(), client_tls)->WhoAmI(),
                 UnorderedElementsAre("ip:127.0.0.1"));
   }

@@ -23,16 +23,14 @@
 
 namespace lockstep::kv {
 
-// Returns an empty store that holds all keys in memory and handles the commands and queries below. It compacts its
-// history automatically, with the defaults of StoreOptions.
-std::unique_ptr<runtime::StateMachine> MakeStore();
-
 struct StoreOptions {
   // The store frees overwritten and deleted values once they are this many revisions old. With zero, only Compact frees
   // them. Give all members the same value.
   int64_t history_revisions = 1000;
 };
-std::unique_ptr<runtime::StateMachine> MakeStore(const StoreOptions& options);
+
+// Returns an empty store that holds all keys in memory and handles the commands and queries below.
+std::unique_ptr<runtime::StateMachine> MakeStore(const StoreOptions& options = {});
 
 // ---- Commands, for Propose. Keys must not be empty.
 

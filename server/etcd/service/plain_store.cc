@@ -95,8 +95,6 @@ class PlainStore final : public runtime::StateMachine {
 
 }  // namespace
 
-std::unique_ptr<runtime::StateMachine> MakeStore() { return MakeStore(StoreOptions()); }
-
 std::unique_ptr<runtime::StateMachine> MakeStore(const StoreOptions& options) {
   return std::make_unique<PlainStore>(options);
 }
