@@ -6,8 +6,6 @@
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
 #include "server/embed/client.h"
-#include "server/embed/local_files.h"
-#include "server/embed/messenger.h"
 #include "server/embed/this_process.h"
 
 #endif  // LOCKSTEP_INCLUDE_LOCKSTEP_KV_CLIENT_H_

@@ -10,7 +10,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/embed/simulator.h"
-#include "server/kv/result.h"
 #include "server/kv/types.h"
 
 namespace lockstep::kv::internal {

@@ -20,7 +20,6 @@
 #include "runtime/posix/tls_files.h"
 #include "server/embed/future.h"
 #include "server/embed/handles.h"
-#include "server/kv/result.h"
 #include "server/kv/types.h"
 
 namespace lockstep::kv {

@@ -23,6 +23,7 @@
 #include "server/embed/call_labels.h"
 #include "server/embed/callback_gates.h"
 #include "server/embed/future.h"
+#include "server/embed/result_latch.h"
 #include "server/kv/client_core.h"
 
 namespace lockstep::kv::internal {
@@ -130,6 +131,7 @@ template <typename T, typename Start>
 class Dispatcher::CallJob final : public Job,
                                   public Task,
                                   public FutureState<T>,
+                                  public ResultLatch,
                                   public std::enable_shared_from_this<CallJob<T, Start>> {
  public:
   CallJob(std::shared_ptr<Dispatcher> dispatcher, CallTraits traits, Start start)
@@ -160,6 +162,9 @@ class Dispatcher::CallJob final : public Job,
   }
   void Run() override { std::exchange(this->callback, nullptr)(*std::move(this->result)); }
 
+  bool is_ready() const override { return ResultLatch::is_ready(); }
+  bool Wait() override { return ResultLatch::Wait(); }
+  void ExpectCallback() override { ResultLatch::ExpectCallback(); }
   void Cancel() override {
     dispatcher_->Post([self = this->shared_from_this()](ClientCore& core) { self->CancelOnLoop(core); });
   }

@@ -3,15 +3,12 @@
 #define LOCKSTEP_SERVER_EMBED_FUTURE_H_
 
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 
-#include "runtime/posix/thread_primitives.h"
-#include "server/kv/result.h"
+#include "server/kv/types.h"
 
 namespace lockstep::kv {
 
@@ -21,37 +18,20 @@ inline constexpr std::chrono::milliseconds kNoTimeout = std::chrono::millisecond
 
 namespace internal {
 
-class FutureStateBase {
+// FutureState is what a Future shares with its call.
+template <typename T>
+class FutureState {
  public:
-  virtual ~FutureStateBase() = default;
+  virtual ~FutureState() = default;
 
-  bool is_ready() const;
-  // Waits for the result. Returns false if there is still no result well after the call's deadline, which means that
-  // the event loop thread is stalled.
-  bool Wait();
-  // Makes this object call its ScheduleCallback method once the result is ready. That method schedules the user's
-  // completion callback.
-  void ExpectCallback();
+  virtual bool is_ready() const = 0;
+  // Waits for `result`. Returns false if there is still none well after the call's deadline, which means that the event
+  // loop thread is stalled.
+  virtual bool Wait() = 0;
+  // Schedules `callback` once the result is ready.
+  virtual void ExpectCallback() = 0;
   virtual void Cancel() = 0;
 
- protected:
-  void MarkReady();
-  virtual void ScheduleCallback() = 0;
-  // Returns how long Wait may block.
-  virtual Timeout TimeLeft() const = 0;
-
- private:
-  void CountConsumer();
-
-  mutable std::mutex mutex_;
-  runtime::threading::Condition became_ready_;
-  bool is_ready_ = false;
-  bool has_callback_ = false;
-  bool has_consumer_ = false;  // This is set only in the simulator.
-};
-
-template <typename T>
-struct FutureState : FutureStateBase {
   std::optional<Result<T>> result;
   std::function<void(Result<T>)> callback;
 };

@@ -14,7 +14,6 @@
 
 #include "absl/status/status.h"
 #include "server/embed/future.h"
-#include "server/kv/result.h"
 #include "server/kv/types.h"
 
 namespace lockstep::kv {

@@ -1,5 +1,4 @@
-#include "server/embed/local_files.h"
-
+// This file implements the file functions of this_process.h.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include "runtime/descriptors/standard_streams.h"
 #include "server/embed/local_disk.h"
 #include "server/embed/simulator.h"
+#include "server/embed/this_process.h"
 
 namespace lockstep::kv::this_process::files {
 namespace {

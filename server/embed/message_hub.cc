@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/big_endian.h"
-#include "server/embed/messenger.h"
 #include "server/embed/simulator.h"
+#include "server/embed/this_process.h"
 
 namespace lockstep::kv::internal {
 namespace {

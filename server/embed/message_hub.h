@@ -21,7 +21,7 @@
 
 #include "runtime/clock.h"
 #include "runtime/network.h"
-#include "server/kv/result.h"
+#include "server/kv/types.h"
 
 namespace lockstep::kv::internal {
 

@@ -1,5 +1,4 @@
-#include "server/embed/messenger.h"
-
+// This file implements the Messenger of this_process.h.
 #include <algorithm>
 #include <deque>
 #include <mutex>
@@ -7,8 +6,11 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "runtime/posix/thread_primitives.h"
 #include "server/embed/call_labels.h"
 #include "server/embed/message_hub.h"
+#include "server/embed/this_process.h"
 
 namespace lockstep::kv::this_process {
 namespace {
@@ -95,8 +97,15 @@ class Messenger::Shared : public std::enable_shared_from_this<Shared> {
     return message;
   }
 
+  absl::Status Start(const std::optional<std::string>& listen_address) {
+    LOCKSTEP_ASSIGN_OR_RETURN(thread_, runtime::threading::StartThread(
+                                           std::bind_front(&Shared::RunLoop, shared_from_this(), listen_address)));
+    return address().status();
+  }
+
   void Stop() {
     Post([this] { hub_->Drain(kDrainMicros, [this] { loop_->Stop(); }); });
+    thread_.Join();
   }
 
  private:
@@ -162,6 +171,7 @@ class Messenger::Shared : public std::enable_shared_from_this<Shared> {
   }
 
   const uint64_t simulated_process_ = Simulator::Current() == nullptr ? 0 : Simulator::Current()->ProcessId();
+  runtime::threading::Thread thread_;  // Only Start and Stop use this.
   MessageHub* hub_ = nullptr;  // Only the loop's thread uses the hub.
 
   std::mutex mutex_;  // The mutex guards the remaining fields.
@@ -181,17 +191,11 @@ absl::Status Message::Reply(const std::string& bytes) const {
 
 Messenger::Messenger() : shared_(std::make_shared<Shared>()) {}
 
-Messenger::~Messenger() {
-  shared_->Stop();
-  thread_.Join();
-}
+Messenger::~Messenger() { shared_->Stop(); }
 
 absl::StatusOr<std::unique_ptr<Messenger>> Messenger::Start(const std::optional<std::string>& address) {
   std::unique_ptr<Messenger> messenger(new Messenger());
-  auto thread = runtime::threading::StartThread([shared = messenger->shared_, address] { shared->RunLoop(address); });
-  if (!thread.ok()) return thread.status();
-  messenger->thread_ = *std::move(thread);
-  if (const auto& bound = messenger->shared_->address(); !bound.ok()) return bound.status();
+  LOCKSTEP_RETURN_IF_ERROR(messenger->shared_->Start(address));
   return messenger;
 }
 

@@ -9,6 +9,7 @@
 
 #include "runtime/posix/absolute_path.h"
 #include "server/embed/server_loop.h"
+#include "server/embed/server_options.h"
 #include "server/member/posix/backup_path.h"
 #include "server/member/posix/posix_environment.h"
 #include "server/member/restore/restore.h"

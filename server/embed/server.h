@@ -8,14 +8,19 @@
 #ifndef LOCKSTEP_SERVER_EMBED_SERVER_H_
 #define LOCKSTEP_SERVER_EMBED_SERVER_H_
 
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/embed/client.h"
-#include "server/embed/server_options.h"
 #include "server/member/restore_options.h"
+#include "server/member/settings.h"
 
 namespace lockstep::kv {
 
@@ -24,6 +29,103 @@ class ServerLoop;
 }  // namespace internal
 
 using runtime::RestoreOptions;
+using runtime::Settings;
+
+enum class StorageEngine : uint8_t {
+  kMemory,  // The keys are in memory, and the log and the snapshots make them durable.
+  kDisk,    // The keys are in RocksDB, so the data may be larger than memory.
+};
+
+// ServerOptions configures a member. The defaults give a durable single-member cluster that opens no port.
+// URLs have the form http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH.
+struct ServerOptions {
+  // `data_dir` is the only required option. The directory is created if it is missing, and has the same format as a
+  // data directory of lockstepd.
+  std::string data_dir = {};
+
+  // ---- The cluster. A member takes its identity from these options only at its first start.
+
+  std::string name = "default";
+  // The other members reach this one at `peer_url`. If the URL is empty, no peer port is opened, and this member must
+  // be the only one.
+  std::string peer_url = {};
+  std::string listen_peer_url = {};  // The default is `peer_url`.
+  // Maps the name of each member, including this one, to its peer URL. If the map is empty, this member bootstraps a
+  // cluster alone.
+  std::map<std::string, std::string> initial_cluster = {};
+  // Members with different cluster tokens refuse to form a cluster with each other.
+  std::string cluster_token = "etcd-cluster";
+  // If true, the member joins a running cluster, to which Client::AddLearner has added it.
+  bool join_existing = false;
+  // If `peer_tls.authority` is set, members verify each other's certificates. The files of `peer_tls` and
+  // `client_tls` are read again when they change.
+  TlsFiles peer_tls = {};
+  std::chrono::milliseconds election_timeout = std::chrono::milliseconds(1000);
+
+  // ---- Ports for clients in other processes.
+
+  // If this URL is set, the member serves etcd's clients at it. Port 0 selects a free port, which Server::client_url
+  // returns.
+  std::string client_url = {};
+  std::string advertise_client_url = {};  // The default is `client_url`.
+  // If `authority` is set, each client must present a certificate, whose common name is the client's user name.
+  TlsFiles client_tls = {};
+  // If this URL is set, the member serves /metrics and /health at it. The client URL serves them too.
+  std::string metrics_url = {};
+  // If this HOST:PORT is set, the member serves ZooKeeper's clients at it. Port 0 selects a free port, which
+  // Server::zookeeper_address returns. Only ACLs protect znodes: `enable_auth` does not apply to them.
+  std::string zookeeper_address = {};
+  // This address works like `zookeeper_address`, but with TLS. The port uses `client_tls`, and a client's certificate
+  // gives the client an x509 identity.
+  std::string secure_zookeeper_address = {};
+
+  // ---- Storage.
+
+  StorageEngine storage_engine = StorageEngine::kMemory;
+  uint64_t cache_bytes = uint64_t{512} << 20;  // Sets the size of the disk engine's cache. The memory engine has none.
+  // Writes are refused once the keys and their history take this many bytes. They resume by themselves when a
+  // tenth of the quota is free again. The default stands for 2 GiB, of which at most a third of the memory limit may be
+  // in memory. Any other value, including exactly 2 GiB, is used as it is.
+  int64_t quota_bytes = (int64_t{2} << 30) + 1;
+  // The leader automatically compacts the key history so that about this many revisions remain. While at least half
+  // of `quota_bytes` is in use, it keeps at most 1,000 revisions, and fewer if they would fill the quota. Zero turns
+  // automatic compaction off.
+  int64_t history_revisions = 100'000;
+
+  // ---- Authentication and the in-process client.
+
+  // Server::client() logs in as this user if the cluster has authentication enabled.
+  Credentials credentials = {};
+  // If true, the member creates the user root with the password in `credentials`, whose user must be "root", and
+  // enables authentication before it reports that it is ready. Calls at `client_url` wait until then. A member that
+  // joins a cluster stops if authentication is off there.
+  bool enable_auth = false;
+  std::chrono::milliseconds default_timeout = std::chrono::seconds(5);
+
+  // ---- Notifications.
+
+  std::string log_level = "warn";  // The level is "debug", "info", "warn" or "error".
+  // This callback receives each log line as JSON with a newline, on any of the server's threads. It must not block or
+  // call the server. If it is null, lines go to standard error.
+  std::function<void(std::string_view line)> log = {};
+  // The next three callbacks run on the callback thread. `on_stopped` receives the status that Server::Wait returns; it
+  // is not called if Server::Start has failed.
+  std::function<void()> on_ready = {};
+  std::function<void()> on_stopping = {};
+  std::function<void(const absl::Status&)> on_stopped = {};
+
+  // This optional callback gives access to all of lockstepd's settings. It is called with the settings that result from
+  // the options above, and may modify them. Its changes are not validated, and Settings may change between
+  // releases.
+  std::function<void(Settings&)> configure = {};
+
+  // ---- Recovery.
+
+  // If true, this member continues alone with its data, as a new cluster. Use it only after a majority has been lost
+  // for good: writes that this member had not received are lost, so the revision is raised and the history compacted.
+  // While the option stays set, the cluster stays too, but an only voter raises and compacts at each start.
+  bool force_new_cluster = false;
+};
 
 class Server {
  public:

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "runtime/posix/simulator.h"
-#include "server/kv/result.h"
+#include "server/kv/types.h"
 
 namespace lockstep::runtime {
 class MemberEnvironment;

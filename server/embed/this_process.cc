@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <atomic>
 #include <climits>
+#include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
 #include <mutex>
@@ -17,6 +18,7 @@
 #include <string>
 #include <utility>
 
+#include "runtime/posix/thread_primitives.h"
 #include "server/embed/simulator.h"
 
 namespace lockstep::kv::this_process {
@@ -101,16 +103,30 @@ void Abort(std::string_view why) {
   std::abort();
 }
 
-Thread::Thread(std::function<void()> work) {
+struct Thread::State {
+  runtime::threading::Thread thread;
+};
+
+Thread::Thread() = default;
+
+Thread::Thread(std::function<void()> work) : state_(std::make_unique<State>()) {
   auto thread = runtime::threading::StartPlainThread(std::move(work));
   if (!thread.ok()) throw std::runtime_error(std::string(thread.status().message()));
-  thread_ = *std::move(thread);
+  state_->thread = *std::move(thread);
 }
+
+Thread::Thread(Thread&& other) noexcept = default;
 
 Thread& Thread::operator=(Thread&& other) noexcept {
   Join();
-  thread_ = std::move(other.thread_);
+  state_ = std::move(other.state_);
   return *this;
+}
+
+Thread::~Thread() { Join(); }
+
+void Thread::Join() {
+  if (state_ != nullptr) state_->thread.Join();
 }
 
 void Mutex::lock() {
@@ -127,6 +143,20 @@ void Mutex::unlock() {
   Simulator* const simulator = Simulator::Current();
   simulator == nullptr ? mutex_.unlock() : simulator->UnlockMutex(this);
 }
+
+struct Condition::State : runtime::threading::BasicCondition<std::condition_variable_any> {};
+
+Condition::Condition() : state_(std::make_unique<State>()) {}
+
+Condition::~Condition() = default;
+
+bool Condition::Await(const AnyLock& lock, std::chrono::duration<double> timeout, const std::function<bool()>& holds) {
+  return state_->WaitFor(lock, timeout, std::cref(holds));
+}
+
+void Condition::NotifyOne() { state_->NotifyOne(); }
+
+void Condition::NotifyAll() { state_->NotifyAll(); }
 
 struct Timer::State {
   // Returns false if the timer is cancelled before `delay` has passed.
@@ -170,7 +200,11 @@ void Timer::Cancel() {
   thread_.Join();
 }
 
-void* PerProcessBase::Find(void* (*make)()) {
+}  // namespace lockstep::kv::this_process
+
+namespace lockstep::kv::internal {
+
+void* ProcessSlot::Find(void* (*make)()) {
   Simulator* const simulator = Simulator::Current();
   if (simulator == nullptr) {
     std::call_once(once_, [&] { value_ = make(); });
@@ -180,9 +214,9 @@ void* PerProcessBase::Find(void* (*make)()) {
   if (value != nullptr) return value;
   // The constructor may wait, and another thread may want the value meanwhile.
   void*& mutex = simulator->LocalSlot(&value);
-  if (mutex == nullptr) mutex = new Mutex();
-  const std::lock_guard lock(*static_cast<Mutex*>(mutex));
+  if (mutex == nullptr) mutex = new this_process::Mutex();
+  const std::lock_guard lock(*static_cast<this_process::Mutex*>(mutex));
   return value != nullptr ? value : value = make();
 }
 
-}  // namespace lockstep::kv::this_process
+}  // namespace lockstep::kv::internal

@@ -21,7 +21,6 @@
 #include "runtime/clock.h"
 #include "runtime/lifetime.h"
 #include "server/kv/endpoints.h"
-#include "server/kv/result.h"
 #include "server/kv/types.h"
 
 namespace lockstep::kv::internal {

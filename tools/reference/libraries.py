@@ -22,10 +22,10 @@ LIBRARIES = {
     "kv_client": Library(
         f"Any thread may call a client, its handles and `this_process`. A future has one consumer. {KV_CALLBACKS}",
         REQUESTS,
-        "server/embed/client.h server/embed/future.h server/embed/handles.h server/kv/result.h server/kv/types.h"),
+        "server/embed/client.h server/embed/future.h server/embed/handles.h server/kv/types.h"),
     "kv_server": Library(
         f"Any thread may call a server. {KV_CALLBACKS}", STATUS,
-        "server/embed/server.h server/embed/server_options.h server/member/restore_options.h"),
+        "server/embed/server.h server/member/restore_options.h"),
     "node": Library(
         "Any thread may call a `NodeThread`. Only the thread of its `EventLoop` may call a `Node`. Only the node may "
         f"call a running state machine. {CALLBACKS}", REQUESTS,

@@ -1,22 +1,24 @@
-#include "server/embed/future.h"
+#include "server/embed/result_latch.h"
+
+#include <utility>
 
 #include "server/embed/simulator.h"
 
 namespace lockstep::kv::internal {
 
-bool FutureStateBase::is_ready() const {
+bool ResultLatch::is_ready() const {
   const std::lock_guard lock(mutex_);
   return is_ready_;
 }
 
-void FutureStateBase::CountConsumer() {
+void ResultLatch::CountConsumer() {
   Simulator* const simulator = Simulator::Current();
   if (simulator != nullptr && std::exchange(has_consumer_, true)) {
     simulator->ReportMisuse("takes the result of a Future twice. Call either Get or Then, and only once");
   }
 }
 
-bool FutureStateBase::Wait() {
+bool ResultLatch::Wait() {
   CountConsumer();
   if (is_ready()) return true;
   const Timeout left = TimeLeft();
@@ -27,7 +29,7 @@ bool FutureStateBase::Wait() {
   return true;
 }
 
-void FutureStateBase::ExpectCallback() {
+void ResultLatch::ExpectCallback() {
   CountConsumer();
   {
     const std::lock_guard lock(mutex_);
@@ -37,7 +39,7 @@ void FutureStateBase::ExpectCallback() {
   ScheduleCallback();
 }
 
-void FutureStateBase::MarkReady() {
+void ResultLatch::MarkReady() {
   bool has_callback = false;
   {
     const std::lock_guard lock(mutex_);
