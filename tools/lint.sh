@@ -41,7 +41,7 @@ for file in "${files[@]}"; do
     *.cc | *.h) cpp+=("$file") ;;
     *.py)
       python+=("$file")
-      [[ $file == tests/* || $file == *_test.py ]] || typed+=("$file")
+      [[ /$file == */tests/* || $file == *_test.py ]] || typed+=("$file")
       ;;
     *.sh) scripts+=("$file") ;;
     *.*) ;;
