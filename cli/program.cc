@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "cli/campaign/report.h"
-#include "runtime/crc32c.h"
 #include "runtime/version.h"
 #include "sim/stacks/build_fingerprint.h"
 

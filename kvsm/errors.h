@@ -9,7 +9,7 @@
 #include <optional>
 #include <string_view>
 
-#include "core/rpc_code.h"
+#include "base/rpc_code.h"
 
 namespace lockstep::kvsm {
 

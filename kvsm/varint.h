@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "core/byte_reader.h"
-#include "core/varint.h"
+#include "base/byte_reader.h"
+#include "base/varint.h"
 
 namespace lockstep::kvsm {
 

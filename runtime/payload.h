@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/crc32c.h"
 #include "core/message.h"
 #include "runtime/bytes.h"
-#include "runtime/crc32c.h"
 
 namespace lockstep::runtime {
 

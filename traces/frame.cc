@@ -3,8 +3,8 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "traces/format.h"
 
 namespace lockstep::traces {

@@ -4,10 +4,10 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "rapidcheck/gtest.h"
-#include "runtime/crc32c.h"
 #include "traces/convert.h"
 #include "traces/core_generators.h"
 #include "traces/format.h"

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "traces/format.h"
 #include "traces/frame.h"
 

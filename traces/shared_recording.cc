@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/varint.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
+#include "base/varint.h"
 #include "traces/frame.h"
 #include "traces/recording_reader.h"
 #include "traces/shared_recording_format.h"

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "nlohmann/json.hpp"
-#include "runtime/crc32c.h"
 #include "sim/campaign.h"
 
 namespace lockstep::cli {

@@ -4,10 +4,10 @@
 #include <type_traits>
 #include <vector>
 
-#include "core/byte_reader.h"
+#include "base/byte_reader.h"
+#include "base/varint.h"
 #include "core/start.h"
 #include "core/step.h"
-#include "core/varint.h"
 #include "traces/convert.h"
 
 namespace lockstep::cli {

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "client/objects/transfers.h"
-#include "runtime/crc32c.h"
 
 namespace lockstep::client {
 namespace {

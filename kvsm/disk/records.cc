@@ -1,6 +1,6 @@
 #include "kvsm/disk/records.h"
 
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 #include "kvsm/varint.h"
 
 namespace lockstep::kvsm {

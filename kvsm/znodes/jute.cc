@@ -1,6 +1,6 @@
 #include "kvsm/znodes/jute.h"
 
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 
 namespace lockstep::znodes {
 namespace {

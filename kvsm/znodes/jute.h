@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/byte_reader.h"
+#include "base/byte_reader.h"
 #include "kvsm/znodes/protocol.h"
 
 namespace lockstep::znodes {

@@ -4,8 +4,8 @@
 #include <initializer_list>
 #include <limits>
 
-#include "core/byte_reader.h"
-#include "core/varint.h"
+#include "base/byte_reader.h"
+#include "base/varint.h"
 #include "kvsm/znodes/acl.h"
 #include "kvsm/znodes/jute.h"
 #include "kvsm/znodes/path.h"

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/little_endian.h"
 #include "runtime/driver/log_tail.h"
 #include "runtime/group/new_cluster.h"
 #include "runtime/group/offline_files.h"
-#include "runtime/little_endian.h"
 #include "runtime/machine/rest_of_source.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/storage/snapshots/image.h"

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/group/new_cluster.h"
 #include "runtime/storage/wal/replay.h"
 

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_format.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/group/testing/group_fixture.h"
 
 namespace lockstep::runtime {

@@ -9,7 +9,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 
 namespace lockstep::runtime {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 
 namespace lockstep::runtime {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/little_endian.h"
 #include "core/log.h"
-#include "runtime/little_endian.h"
 
 namespace lockstep::runtime {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "runtime/machine/sessions.h"
 
 namespace lockstep::runtime {

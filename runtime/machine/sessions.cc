@@ -4,7 +4,7 @@
 #include <stdexcept>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "runtime/machine/epoch.h"
 #include "runtime/machine/rest_of_source.h"
 #include "runtime/machine/session_format.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/group/data_directory.h"
 #include "runtime/multi/bulk_identity.h"
 #include "runtime/remedy.h"

@@ -3,7 +3,7 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/remedy.h"
 
 namespace lockstep::runtime::objects {

@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "core/byte_reader.h"
-#include "core/varint.h"
+#include "base/byte_reader.h"
+#include "base/little_endian.h"
+#include "base/varint.h"
 #include "runtime/data_store.h"
-#include "runtime/little_endian.h"
 
 namespace lockstep::runtime::objects {
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "core/check.h"
-#include "runtime/crc32c.h"
 #include "runtime/machine/epoch.h"
 #include "runtime/objects/chunk_exchange.h"
 #include "runtime/objects/chunk_store.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/group/backup.h"
 #include "runtime/machine/rest_of_source.h"
 #include "runtime/objects/chunk_pins.h"

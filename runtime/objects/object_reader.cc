@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 
 namespace lockstep::runtime::objects {
 namespace {

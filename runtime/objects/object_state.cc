@@ -6,8 +6,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "core/check.h"
-#include "runtime/crc32c.h"
 #include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime::objects {

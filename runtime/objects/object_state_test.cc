@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/objects/object_format.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "runtime/peers/peers_parts.h"
 
 namespace lockstep::runtime {

@@ -5,10 +5,10 @@
 #include <utility>
 #include <variant>
 
-#include "core/varint.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
+#include "base/varint.h"
 #include "google/protobuf/arena.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
 #include "runtime/recording/core_build.h"
 #include "runtime/recording/ring.h"
 #include "traces/convert.h"

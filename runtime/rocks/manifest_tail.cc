@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 
 namespace lockstep::runtime {
 namespace {

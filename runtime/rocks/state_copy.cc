@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
-#include "core/big_endian.h"
-#include "runtime/crc32c.h"
+#include "base/big_endian.h"
+#include "base/crc32c.h"
 #include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/state_folders.h"
 

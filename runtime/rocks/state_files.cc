@@ -13,8 +13,8 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "base/big_endian.h"
 #include "base/status_macros.h"
-#include "core/big_endian.h"
 #include "runtime/descriptors/directory_handle.h"
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/deferring_file_system.h"

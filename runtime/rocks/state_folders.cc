@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 
 namespace lockstep::runtime {
 namespace {

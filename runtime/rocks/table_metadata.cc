@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "core/byte_reader.h"
-#include "runtime/little_endian.h"
+#include "base/byte_reader.h"
+#include "base/little_endian.h"
 
 namespace lockstep::runtime {
 namespace {

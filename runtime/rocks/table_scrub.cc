@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/big_endian.h"
-#include "runtime/crc32c.h"
+#include "base/big_endian.h"
+#include "base/crc32c.h"
 #include "runtime/rocks/background_work.h"
 
 namespace lockstep::runtime {

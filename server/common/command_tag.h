@@ -13,7 +13,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/varint.h"
+#include "base/varint.h"
 
 namespace lockstep::runtime {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/varint.h"
+#include "base/varint.h"
 #include "server/common/peer_request.pb.h"
 
 namespace lockstep::runtime {

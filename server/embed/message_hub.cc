@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 #include "server/embed/simulator.h"
 #include "server/embed/this_process.h"
 

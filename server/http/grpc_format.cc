@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 
 namespace lockstep::runtime {
 

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 #include "core/check.h"
 #include "server/http/http_access.h"
 

@@ -7,7 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 
 namespace lockstep::runtime {
 namespace {

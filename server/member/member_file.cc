@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "core/check.h"
 #include "nlohmann/json.hpp"
-#include "runtime/crc32c.h"
 #include "runtime/remedy.h"
 
 namespace lockstep::runtime {

@@ -20,7 +20,7 @@
 #include <variant>
 #include <vector>
 
-#include "core/rpc_code.h"
+#include "base/rpc_code.h"
 
 namespace lockstep::runtime {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "sim/adapter/adapter_node.h"
 
 namespace lockstep::sim::adapter {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "sim/own/quoted.h"
 
 namespace lockstep::sim::app {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/varint.h"
+#include "base/varint.h"
 #include "sim/explore/bytes.h"
 #include "sim/explore/space.h"
 

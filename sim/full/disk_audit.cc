@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/machine/file_machine.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/storage/blobs/file_data_store.h"

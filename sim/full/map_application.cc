@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/machine/file_machine.h"
 #include "runtime/machine/forwarding_machine.h"
 #include "runtime/machine/map_machine.h"

@@ -4,7 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/machine/sessions.h"
 #include "sim/full/goals.h"
 #include "sim/request_note.h"

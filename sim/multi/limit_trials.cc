@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "sim/multi/procedure.h"
 #include "sim/multi/recovery.h"
 #include "sim/promises.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/machine/forwarding_machine.h"
 #include "runtime/machine/map_machine.h"
 #include "runtime/objects/object_format.h"

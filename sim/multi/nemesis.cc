@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "runtime/storage/shared_log/format.h"
 #include "sim/multi/procedure.h"
 #include "sim/process/damage.h"

@@ -4,7 +4,7 @@
 #include <span>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "sim/process/field_count.h"
 
 namespace lockstep::sim::multi {

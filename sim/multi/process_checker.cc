@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/group/read_only_files.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/storage/shared_log/shared_log.h"

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "core/check.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
 #include "sim/own/quoted.h"
 #include "sim/own/user_call.h"
 

@@ -8,7 +8,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "core/varint.h"
+#include "base/varint.h"
 #include "spec/model/fields.h"
 #include "spec/model/history.h"
 

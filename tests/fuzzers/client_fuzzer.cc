@@ -2,10 +2,10 @@
 //
 // The input is a series of frames without their checksums: one byte each for the kind and for the sizes of the header
 // and the payload, then the header and the payload. The target adds the checksums, so that mutations get past them.
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "core/check.h"
-#include "runtime/crc32c.h"
 #include "runtime/group/clients/testing/test_port.h"
-#include "runtime/little_endian.h"
 #include "tests/fuzzers/fuzzer.h"
 
 namespace lockstep::tests {

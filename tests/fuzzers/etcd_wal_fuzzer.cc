@@ -7,10 +7,10 @@
 
 #include <memory>
 
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "core/check.h"
 #include "kvsm/memory/memory_engine.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
 #include "server/etcd/files/etcd_entry.h"
 #include "server/etcd/files/etcd_log.h"
 #include "tests/fuzzers/fuzzer.h"

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "core/check.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_files.h"

@@ -1,6 +1,6 @@
 #include "tests/kernel/kernel_faults.h"
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 
 namespace lockstep::tests {
 

@@ -5,7 +5,7 @@
 #include <thread>
 #include <vector>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/posix_files.h"
 #include "runtime/storage/packs/pack_store.h"

@@ -2,7 +2,7 @@
 #include <string>
 #include <string_view>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 
 int main() {
   namespace runtime = lockstep::runtime;

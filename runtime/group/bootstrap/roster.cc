@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/group/bootstrap/ancestry.h"
 #include "runtime/group/bootstrap/migrate.h"
 #include "runtime/group/bootstrap/number_line.h"

@@ -4,9 +4,9 @@
 #include <type_traits>
 #include <utility>
 
-#include "core/byte_reader.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
+#include "base/byte_reader.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 
 namespace lockstep::runtime {
 namespace {

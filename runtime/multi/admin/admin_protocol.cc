@@ -3,8 +3,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "core/byte_reader.h"
-#include "core/varint.h"
+#include "base/byte_reader.h"
+#include "base/varint.h"
 #include "runtime/codec/hello.h"
 
 namespace lockstep::runtime {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "runtime/multi/transport/multi_transport.h"
 #include "runtime/multi/transport/replica_id.h"
 #include "runtime/storage/shared_log/shared_log.h"

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "runtime/multi/majority.h"
 
 namespace lockstep::runtime {

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "runtime/codec/message_codec.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
 #include "runtime/multi/transport/replica_id.h"
 
 namespace lockstep::runtime {

@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/multi/testing/group_set_fixture.h"
 #include "runtime/objects/object_format.h"
 #include "runtime/objects/object_replica.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_files.h"

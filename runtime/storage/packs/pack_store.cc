@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "core/check.h"
-#include "runtime/crc32c.h"
 #include "runtime/storage/packs/catalog.h"
 #include "runtime/storage/packs/pack_file.h"
 #include "runtime/storage/packs/pack_writer.h"

@@ -4,9 +4,9 @@
 // gets behind them; or what a peer sends in chunks, to be installed.
 #include <algorithm>
 
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "core/check.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "runtime/storage/snapshots/file_snapshot_store.h"

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/little_endian.h"
 #include "core/check.h"
-#include "runtime/little_endian.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "runtime/storage/wal/log.h"

@@ -13,10 +13,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/little_endian.h"
 #include "core/log.h"
 #include "core/types.h"
 #include "runtime/codec/hello.h"
-#include "runtime/little_endian.h"
 #include "runtime/payload.h"
 
 namespace lockstep::runtime {

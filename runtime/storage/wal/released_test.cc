@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "runtime/storage/wal/log.h"

@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "runtime/storage/segments/blocks.h"
 #include "runtime/storage/segments/seal.h"
 

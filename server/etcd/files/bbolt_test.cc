@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "server/etcd/files/bbolt_reader.h"
 #include "server/etcd/files/bbolt_writer.h"
 

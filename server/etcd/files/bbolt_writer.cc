@@ -1,7 +1,7 @@
 #include "server/etcd/files/bbolt_writer.h"
 
+#include "base/little_endian.h"
 #include "core/check.h"
-#include "runtime/little_endian.h"
 #include "server/etcd/files/bbolt_format.h"
 
 namespace lockstep::runtime {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 #include "core/check.h"
 #include "kvsm/cache_misses.h"
 #include "kvsm/encoded.h"

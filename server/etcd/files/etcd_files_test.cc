@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "kvsm/image.h"
 #include "kvsm/memory/memory_engine.h"
 #include "kvsm/model/tape.h"
 #include "kvsm/version_reader.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "server/etcd/files/bbolt_writer.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 
 namespace lockstep::runtime::etcd {
 

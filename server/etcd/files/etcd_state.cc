@@ -5,7 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "core/big_endian.h"
+#include "base/big_endian.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/api/permission.pb.h"
 #include "kvsm/fields.h"

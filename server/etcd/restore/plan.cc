@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "base/crc32c.h"
 #include "core/check.h"
 #include "nlohmann/json.hpp"
-#include "runtime/crc32c.h"
 
 namespace lockstep::runtime {
 namespace {

@@ -4,12 +4,12 @@
 #include <ranges>
 #include <vector>
 
+#include "base/little_endian.h"
 #include "kvsm/api/cluster.pb.h"
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/image.h"
 #include "kvsm/memory/memory_engine.h"
-#include "runtime/little_endian.h"
 #include "runtime/machine/text_source.h"
 #include "server/etcd/files/bbolt_reader.h"
 #include "server/etcd/files/etcd_state.h"

@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
+#include "base/little_endian.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "runtime/lifetime.h"
-#include "runtime/little_endian.h"
 #include "server/etcd/files/etcd_backup.h"
 #include "server/store/image_source.h"
 

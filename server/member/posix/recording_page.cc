@@ -12,7 +12,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "traces/format.h"
 #include "traces/frame.h"
 #include "traces/recording_reader.h"

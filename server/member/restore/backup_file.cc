@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/little_endian.h"
+#include "base/little_endian.h"
 #include "server/common/sha256.h"
 #include "server/etcd/files/etcd_state.h"
 #include "server/etcd/restore/staging.h"

@@ -6,11 +6,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "kvsm/api/auth.pb.h"
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/lease.pb.h"
-#include "runtime/crc32c.h"
-#include "runtime/little_endian.h"
 #include "server/etcd/files/etcd_files.pb.h"
 
 namespace lockstep::sim::member {

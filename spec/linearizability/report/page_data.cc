@@ -8,7 +8,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "core/varint.h"
+#include "base/varint.h"
 
 namespace lockstep::linearizability::report {
 namespace {

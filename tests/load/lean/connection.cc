@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/varint.h"
+#include "base/varint.h"
 
 namespace lockstep::lean_load {
 namespace {

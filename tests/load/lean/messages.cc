@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "core/varint.h"
+#include "base/varint.h"
 
 namespace lockstep::lean_load {
 namespace {

@@ -1,6 +1,6 @@
 // These functions store integers with the most significant byte first, as network protocols and sorted keys need them.
-#ifndef LOCKSTEP_CORE_BIG_ENDIAN_H_
-#define LOCKSTEP_CORE_BIG_ENDIAN_H_
+#ifndef LOCKSTEP_BASE_BIG_ENDIAN_H_
+#define LOCKSTEP_BASE_BIG_ENDIAN_H_
 
 #include <bit>
 #include <concepts>
@@ -42,4 +42,4 @@ void AppendBig(std::string& to, Number number) {
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_CORE_BIG_ENDIAN_H_
+#endif  // LOCKSTEP_BASE_BIG_ENDIAN_H_

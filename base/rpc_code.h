@@ -1,6 +1,6 @@
 // RpcCode lists gRPC's status codes, with their numbers on the wire.
-#ifndef LOCKSTEP_CORE_RPC_CODE_H_
-#define LOCKSTEP_CORE_RPC_CODE_H_
+#ifndef LOCKSTEP_BASE_RPC_CODE_H_
+#define LOCKSTEP_BASE_RPC_CODE_H_
 
 #include <cstdint>
 
@@ -29,4 +29,4 @@ enum class RpcCode : uint8_t {
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_CORE_RPC_CODE_H_
+#endif  // LOCKSTEP_BASE_RPC_CODE_H_

@@ -1,15 +1,15 @@
 // ByteReader takes fields from the front of untrusted bytes. After the first missing or invalid field, ok() is false
 // and every result is zero or empty, so a parser needs only one check at its end. Views point into the input.
-#ifndef LOCKSTEP_CORE_BYTE_READER_H_
-#define LOCKSTEP_CORE_BYTE_READER_H_
+#ifndef LOCKSTEP_BASE_BYTE_READER_H_
+#define LOCKSTEP_BASE_BYTE_READER_H_
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
-#include "core/big_endian.h"
-#include "core/varint.h"
+#include "base/big_endian.h"
+#include "base/varint.h"
 
 namespace lockstep {
 
@@ -63,4 +63,4 @@ class ByteReader {
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_CORE_BYTE_READER_H_
+#endif  // LOCKSTEP_BASE_BYTE_READER_H_

@@ -1,6 +1,6 @@
 // Numbers in files and frames: little-endian, whatever the processor.
-#ifndef LOCKSTEP_RUNTIME_LITTLE_ENDIAN_H_
-#define LOCKSTEP_RUNTIME_LITTLE_ENDIAN_H_
+#ifndef LOCKSTEP_BASE_LITTLE_ENDIAN_H_
+#define LOCKSTEP_BASE_LITTLE_ENDIAN_H_
 
 #include <bit>
 #include <cstdint>
@@ -43,4 +43,4 @@ void AppendLittle(std::string& to, Number value) {
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_RUNTIME_LITTLE_ENDIAN_H_
+#endif  // LOCKSTEP_BASE_LITTLE_ENDIAN_H_

@@ -2,7 +2,7 @@
 #include <cstddef>
 #include <cstring>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 
 namespace lockstep::runtime {
 namespace {

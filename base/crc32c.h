@@ -2,8 +2,8 @@
 //
 // Extend continues a checksum, so that a sum over parts equals the sum over the whole, and a sum seeded with another
 // one is chained to it. It detects damage, not malice.
-#ifndef LOCKSTEP_RUNTIME_CRC32C_H_
-#define LOCKSTEP_RUNTIME_CRC32C_H_
+#ifndef LOCKSTEP_BASE_CRC32C_H_
+#define LOCKSTEP_BASE_CRC32C_H_
 
 #include <cstdint>
 #include <string_view>
@@ -20,4 +20,4 @@ uint32_t ExtendCrc32cPortable(uint32_t crc, std::string_view bytes);
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_RUNTIME_CRC32C_H_
+#endif  // LOCKSTEP_BASE_CRC32C_H_

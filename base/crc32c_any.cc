@@ -1,5 +1,5 @@
 // For processors without an instruction of their own for CRC32C.
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 
 namespace lockstep::runtime {
 

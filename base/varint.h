@@ -1,6 +1,6 @@
 // These functions use the varint encoding of Protocol Buffers: seven bits in each byte, least significant first.
-#ifndef LOCKSTEP_CORE_VARINT_H_
-#define LOCKSTEP_CORE_VARINT_H_
+#ifndef LOCKSTEP_BASE_VARINT_H_
+#define LOCKSTEP_BASE_VARINT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -39,4 +39,4 @@ inline bool TakeVarint(std::string_view& bytes, uint64_t& number) {
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_CORE_VARINT_H_
+#endif  // LOCKSTEP_BASE_VARINT_H_

@@ -4,7 +4,7 @@
 #include <array>
 #include <cstring>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 
 namespace lockstep::runtime {
 namespace {

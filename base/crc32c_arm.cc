@@ -3,7 +3,7 @@
 
 #include <cstring>
 
-#include "runtime/crc32c.h"
+#include "base/crc32c.h"
 
 namespace lockstep::runtime {
 namespace {
