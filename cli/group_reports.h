@@ -5,7 +5,7 @@
 #include <ostream>
 #include <vector>
 
-#include "runtime/multi/admin/reports.h"
+#include "extras/groups/host/admin/reports.h"
 
 namespace lockstep::cli {
 

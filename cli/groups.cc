@@ -10,7 +10,7 @@
 #include "cli/group_reports.h"
 #include "cli/verbs.h"
 #include "client/group_admin.h"
-#include "runtime/objects/object_backup.h"
+#include "extras/groups/objects/object_backup.h"
 #include "runtime/posix/posix_files.h"
 
 namespace lockstep::cli {

@@ -15,7 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "cli/arguments.h"
 #include "cli/verbs.h"
-#include "runtime/objects/stored_objects.h"
+#include "extras/groups/objects/stored_objects.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/folders.h"
 #include "runtime/posix/posix_files.h"

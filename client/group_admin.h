@@ -21,7 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "runtime/multi/admin/reports.h"
+#include "extras/groups/host/admin/reports.h"
 
 namespace lockstep {
 

@@ -12,8 +12,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "runtime/multi/admin/admin_service.h"
-#include "runtime/multi/testing/group_set_fixture.h"
+#include "extras/groups/host/admin/admin_service.h"
+#include "extras/groups/host/testing/group_set_fixture.h"
 
 namespace lockstep::runtime {
 namespace {

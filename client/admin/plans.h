@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "client/admin/survey.h"
-#include "runtime/multi/admin/admin_protocol.h"
+#include "extras/groups/host/admin/admin_protocol.h"
 #include "runtime/remedy.h"
 
 namespace lockstep::client {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/multi/admin/reports.h"
+#include "extras/groups/host/admin/reports.h"
 
 namespace lockstep::client {
 

@@ -1,4 +1,4 @@
-// ObjectCaller writes and reads the objects of object groups (runtime/objects), which may be larger than memory.
+// ObjectCaller writes and reads the objects of object groups (extras/groups/objects), which may be larger than memory.
 //
 //     ObjectCaller objects(multi_caller, {});
 //     objects.Put(7, "key", "value", nullptr, [](ObjectWriteResult result) { ... });

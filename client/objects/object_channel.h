@@ -7,7 +7,7 @@
 #include <string>
 
 #include "client/answer.h"
-#include "runtime/objects/object_format.h"
+#include "extras/groups/objects/object_format.h"
 
 namespace lockstep::client {
 

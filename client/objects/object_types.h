@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "client/answer.h"
-#include "runtime/objects/object_format.h"
+#include "extras/groups/objects/object_format.h"
 
 namespace lockstep {
 

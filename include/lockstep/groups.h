@@ -9,8 +9,8 @@
 
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
+#include "extras/groups/node/multi_node.h"
 #include "lockstep/node.h"
-#include "runtime/node/multi/multi_node.h"
 
 namespace lockstep {
 

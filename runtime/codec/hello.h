@@ -20,7 +20,7 @@ using ClusterId = uint64_t;
 
 inline constexpr uint32_t kProtocolVersion = 2;
 // Processes that host many groups speak only this version, so they and single-group nodes refuse each other. Their
-// frames are described in runtime/multi/transport/records.h.
+// frames are described in extras/groups/host/transport/records.h.
 inline constexpr uint32_t kMultiGroupProtocolVersion = 1001;
 
 // What a connection carries: so that a snapshot never delays a heartbeat.

@@ -25,7 +25,7 @@ namespace lockstep::runtime {
 
 class StateMachine;
 
-// The file `identity` begins with this text if the directory is that of a GroupSet (runtime/multi) instead of a node.
+// The file `identity` begins with this text if the directory is that of a GroupSet (extras/groups/host) instead of a node.
 inline constexpr const char* kProcessIdentityPrefix = "lockstep process, ";
 
 // A cluster of which a majority is lost for good, and whose data a node of a new cluster takes over (new_cluster.h).

@@ -1,4 +1,4 @@
-// SharedStorage replaces the data directory of a Group that shares its log with other groups (runtime/multi).
+// SharedStorage replaces the data directory of a Group that shares its log with other groups (extras/groups/host).
 #ifndef LOCKSTEP_RUNTIME_GROUP_SHARED_STORAGE_H_
 #define LOCKSTEP_RUNTIME_GROUP_SHARED_STORAGE_H_
 

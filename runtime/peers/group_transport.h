@@ -1,6 +1,6 @@
 // GroupTransport is the interface through which one member of a group reaches the other members.
 //
-// Peers implements it on connections of its own. ReplicaTransport (runtime/multi/transport) implements it on
+// Peers implements it on connections of its own. ReplicaTransport (extras/groups/host/transport) implements it on
 // connections that all groups of a process share, and requires that every `group` argument is its own group.
 //
 // All calls and callbacks happen on the scheduler's thread. Any message may be lost, delayed or reordered.

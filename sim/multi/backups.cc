@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "extras/groups/host/transport/replica_id.h"
+#include "extras/groups/objects/object_format.h"
 #include "runtime/machine/map_machine.h"
-#include "runtime/multi/transport/replica_id.h"
-#include "runtime/objects/object_format.h"
 #include "sim/multi/machines.h"
 #include "sim/multi/operator.h"
 

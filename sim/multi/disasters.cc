@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/objects/stored_objects.h"
+#include "extras/groups/objects/stored_objects.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/recovery.h"
 #include "sim/process/directories.h"

@@ -7,7 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "runtime/multi/admin/admin_service.h"
+#include "extras/groups/host/admin/admin_service.h"
 #include "sim/multi/machines.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/replica_checker.h"

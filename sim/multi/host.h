@@ -9,9 +9,9 @@
 #include <optional>
 #include <set>
 
+#include "extras/groups/host/group_set.h"
+#include "extras/groups/host/placement/placement.h"
 #include "runtime/memory/memory_files.h"
-#include "runtime/multi/group_set.h"
-#include "runtime/multi/placement/placement.h"
 #include "sim/multi/context.h"
 #include "sim/multi/mishandled_files.h"
 #include "sim/multi/process.h"

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "runtime/objects/object_format.h"
+#include "extras/groups/objects/object_format.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/recovery.h"
 #include "sim/process/directories.h"

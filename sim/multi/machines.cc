@@ -9,9 +9,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
+#include "extras/groups/objects/object_format.h"
 #include "runtime/machine/forwarding_machine.h"
 #include "runtime/machine/map_machine.h"
-#include "runtime/objects/object_format.h"
 #include "sim/multi/replica_checker.h"
 
 namespace lockstep::sim::multi {

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "runtime/multi/replica_machine.h"
-#include "runtime/objects/object_replica.h"
+#include "extras/groups/host/replica_machine.h"
+#include "extras/groups/objects/object_replica.h"
 #include "sim/multi/context.h"
 #include "sim/multi/process.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/multi/transport/replica_id.h"
+#include "extras/groups/host/transport/replica_id.h"
 #include "sim/multi/operator.h"
 
 namespace lockstep::sim::multi {

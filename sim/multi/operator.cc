@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/multi/transport/replica_id.h"
+#include "extras/groups/host/transport/replica_id.h"
 
 namespace lockstep::sim::multi {
 namespace {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "extras/groups/host/environment.h"
 #include "runtime/memory/memory_files.h"
-#include "runtime/multi/environment.h"
 #include "sim/multi/context.h"
 #include "sim/process/simulated_process.h"
 

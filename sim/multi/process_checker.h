@@ -8,9 +8,9 @@
 #include <set>
 #include <vector>
 
-#include "runtime/multi/group_set.h"
-#include "runtime/multi/transport/multi_transport.h"
-#include "runtime/objects/object_replica.h"
+#include "extras/groups/host/group_set.h"
+#include "extras/groups/host/transport/multi_transport.h"
+#include "extras/groups/objects/object_replica.h"
 #include "runtime/storage/shared_log/options.h"
 #include "sim/multi/context.h"
 #include "sim/multi/process.h"

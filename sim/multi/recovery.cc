@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/objects/object_format.h"
+#include "extras/groups/objects/object_format.h"
 #include "sim/multi/machines.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/space_checks.h"

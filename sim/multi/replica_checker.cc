@@ -6,9 +6,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "extras/groups/objects/object_format.h"
 #include "runtime/group/bootstrap/sole_voter.h"
 #include "runtime/machine/sessions.h"
-#include "runtime/objects/object_format.h"
 
 namespace lockstep::sim::multi {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "runtime/objects/object_format.h"
+#include "extras/groups/objects/object_format.h"
 #include "runtime/remedy.h"
 #include "sim/careless/operator.h"
 #include "sim/multi/admin_command.h"

@@ -8,11 +8,11 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "extras/groups/host/admin/admin_service.h"
+#include "extras/groups/host/group_set.h"
+#include "extras/groups/objects/object_replica.h"
 #include "runtime/machine/epoch.h"
 #include "runtime/machine/map_machine.h"
-#include "runtime/multi/admin/admin_service.h"
-#include "runtime/multi/group_set.h"
-#include "runtime/objects/object_replica.h"
 #include "sim/multi/process.h"
 
 namespace lockstep::sim::multi {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/multi/group_set.h"
+#include "extras/groups/host/group_set.h"
 #include "sim/careless/site_host.h"
 #include "sim/multi/context.h"
 

@@ -7,9 +7,9 @@
 
 #include "client/multi_caller.h"
 #include "client/objects/object_types.h"
-#include "runtime/multi/group_set_options.h"
-#include "runtime/multi/placement/placement.h"
-#include "runtime/objects/object_options.h"
+#include "extras/groups/host/group_set_options.h"
+#include "extras/groups/host/placement/placement.h"
+#include "extras/groups/objects/object_options.h"
 #include "sim/choices.h"
 #include "sim/process/directories.h"
 #include "sim/scenario.h"

@@ -20,7 +20,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
-#include "runtime/multi/group_set_options.h"
+#include "extras/groups/host/group_set_options.h"
 #include "tests/groups/host_process.h"
 
 namespace lockstep::tests {

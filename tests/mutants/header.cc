@@ -35,8 +35,8 @@ constexpr std::pair<const char*, Layer> kLayersOfDirectories[] = {{"core/", Laye
                                                                   {"server/store/", Layer::kService},
                                                                   {"server/etcd/service/", Layer::kService},
                                                                   {"runtime/storage/stamp/", Layer::kMember},
-                                                                  {"runtime/multi/", Layer::kMulti},
-                                                                  {"runtime/objects/", Layer::kMulti},
+                                                                  {"extras/groups/host/", Layer::kMulti},
+                                                                  {"extras/groups/objects/", Layer::kMulti},
                                                                   {"runtime/storage/packs/", Layer::kMulti},
                                                                   {"runtime/storage/shared_log/", Layer::kMulti}};
 

@@ -17,10 +17,10 @@ HEADERS = {
     "GroupOptions": "runtime/group/group_options.h",
     "Settings": "server/member/settings.h",
     "zookeeper::Options": "server/zookeeper/options.h",
-    "GroupSetOptions": "runtime/multi/group_set_options.h",
-    "CatchUpOptions": "runtime/multi/transport/multi_transport.h",
-    "PlacementOptions": "runtime/multi/placement/placement.h",
-    "ObjectOptions": "runtime/objects/object_options.h",
+    "GroupSetOptions": "extras/groups/host/group_set_options.h",
+    "CatchUpOptions": "extras/groups/host/transport/multi_transport.h",
+    "PlacementOptions": "extras/groups/host/placement/placement.h",
+    "ObjectOptions": "extras/groups/objects/object_options.h",
 }
 
 # These patterns find the test case NAME in each language. In a script, it is a function or the label of an assertion.

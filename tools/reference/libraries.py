@@ -37,11 +37,11 @@ LIBRARIES = {
     "disk": Library("Only the state machine's methods may use the tables while the node runs.", STATUS),
     "groups": Library(
         f"Any thread may call a `MultiNode`. Only its event loop may call a `GroupSet`. {CALLBACKS}", REQUESTS,
-        """runtime/node/multi/multi_node.h runtime/node/multi/multi_node_options.h runtime/multi/group_set_options.h
-        runtime/multi/replica_machine.h"""),
+        """extras/groups/node/multi_node.h extras/groups/node/multi_node_options.h extras/groups/host/group_set_options.h
+        extras/groups/host/replica_machine.h"""),
     "objects": Library(
         f"Any thread may call an `ObjectClient`. Only the node's event loop may call an `ObjectReplica`. {CALLBACKS}",
-        REQUESTS, "client/objects/object_client.h client/objects/object_types.h runtime/objects/object_options.h"),
+        REQUESTS, "client/objects/object_client.h client/objects/object_types.h extras/groups/objects/object_options.h"),
     "kv": Library("Any thread may encode and decode. Only the node may call the store.", STATUS),
     "core": Library(
         "The functions touch only their arguments. Use each `State` from one thread at a time.",
