@@ -159,7 +159,7 @@ enum class Stack : uint8_t {
   kFull,     // A whole node: driver, log files, snapshot files, codec, connections, state machine.
   kService,  // The same with the key-value store's services on it, and clients of theirs.
   kMember,   // The whole key-value server, from its start-up to its HTTP port, with operators (sim/member).
-  kMulti,    // A process that hosts many groups and stores objects, with operators (sim/multi).
+  kMulti,    // A process that hosts many groups and stores objects, with operators (extras/groups/sim).
   kApplication,  // A user's processes, with the key-value servers that they embed or call (sim/application).
   kAdapter,      // Any Raft library, in a child process behind a line protocol (sim/adapter).
 };

@@ -2,8 +2,8 @@
 
 #include <array>
 
+#include "extras/groups/sim/simulation.h"
 #include "sim/member/simulation.h"
-#include "sim/multi/simulation.h"
 #include "sim/node_runner.h"
 #include "sim/service/disk_runner.h"
 #include "sim/stacks/stacks.h"

@@ -6,12 +6,12 @@
 #include <optional>
 
 #include "core/check.h"
+#include "extras/groups/sim/stack_info.h"
 #include "sim/adapter/stack_info.h"
 #include "sim/application/stack_info.h"
 #include "sim/core/stack_info.h"
 #include "sim/full/stack_info.h"
 #include "sim/member/stack_info.h"
-#include "sim/multi/stack_info.h"
 #include "sim/service/stack_info.h"
 
 namespace lockstep::sim {

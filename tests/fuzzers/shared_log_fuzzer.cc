@@ -13,11 +13,11 @@
 #include "base/crc32c.h"
 #include "base/little_endian.h"
 #include "core/check.h"
+#include "extras/groups/shared_log/format.h"
+#include "extras/groups/shared_log/shared_log.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_files.h"
-#include "runtime/storage/shared_log/format.h"
-#include "runtime/storage/shared_log/shared_log.h"
 #include "tests/fuzzers/fuzzer.h"
 
 namespace lockstep::tests {

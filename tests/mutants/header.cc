@@ -37,8 +37,8 @@ constexpr std::pair<const char*, Layer> kLayersOfDirectories[] = {{"core/", Laye
                                                                   {"runtime/storage/stamp/", Layer::kMember},
                                                                   {"extras/groups/host/", Layer::kMulti},
                                                                   {"extras/groups/objects/", Layer::kMulti},
-                                                                  {"runtime/storage/packs/", Layer::kMulti},
-                                                                  {"runtime/storage/shared_log/", Layer::kMulti}};
+                                                                  {"extras/groups/packs/", Layer::kMulti},
+                                                                  {"extras/groups/shared_log/", Layer::kMulti}};
 
 absl::Status ParseLine(absl::string_view line, Header& header, std::optional<Layer>& stack) {
   if (absl::ConsumePrefix(&line, "id: ")) {

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/crc32c.h"
+#include "extras/groups/packs/pack_store.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/posix_files.h"
-#include "runtime/storage/packs/pack_store.h"
 
 namespace lockstep::runtime {
 namespace {

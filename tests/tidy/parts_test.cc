@@ -17,11 +17,11 @@ Violations CheckPlantedInclude(const std::string& path, const std::string& heade
   const std::string table = row + R"(
 centre | simulator | sim/
 product | store | sim/member/
-optional | groups | sim/multi/ include/lockstep/groups.h
+optional | groups | extras/groups/sim/ include/lockstep/groups.h
 )";
   Violations violations;
   CheckParts({MakeSourceFile("tests/tidy/parts.txt", table), MakeSourceFile("sim/member/a.h", ""),
-              MakeSourceFile("sim/multi/a.h", ""), MakeSourceFile("include/lockstep/groups.h", ""),
+              MakeSourceFile("extras/groups/sim/a.h", ""), MakeSourceFile("include/lockstep/groups.h", ""),
               MakeSourceFile(path, "#include \"" + header + "\"\n")},
              violations);
   return violations;
@@ -29,29 +29,29 @@ optional | groups | sim/multi/ include/lockstep/groups.h
 
 TEST(CheckPartsTest, KeepsOptionalPartsOut) {
   for (const std::string path : {"sim/b.cc", "sim/member/b.h"}) {
-    for (const std::string header : {"sim/multi/a.h", "lockstep/groups.h"}) {
+    for (const std::string header : {"extras/groups/sim/a.h", "lockstep/groups.h"}) {
       EXPECT_THAT(CheckPlantedInclude(path, header), ElementsAre(StartsWith(path + ":1: the "))) << header;
     }
   }
 }
 
 TEST(CheckPartsTest, TestsToolsAndOptionalPartsMayIncludeThem) {
-  for (const std::string path : {"sim/b_test.cc", "sim/testing/b.h", "sim/multi/b.cc"}) {
-    EXPECT_THAT(CheckPlantedInclude(path, "sim/multi/a.h"), IsEmpty()) << path;
+  for (const std::string path : {"sim/b_test.cc", "sim/testing/b.h", "extras/groups/sim/b.cc"}) {
+    EXPECT_THAT(CheckPlantedInclude(path, "extras/groups/sim/a.h"), IsEmpty()) << path;
   }
-  EXPECT_THAT(CheckPlantedInclude("cli/b.cc", "sim/multi/a.h", "tool | tools | cli/"), IsEmpty());
+  EXPECT_THAT(CheckPlantedInclude("cli/b.cc", "extras/groups/sim/a.h", "tool | tools | cli/"), IsEmpty());
 }
 
 TEST(CheckPartsTest, AnExceptionMustBeNeeded) {
   const std::string row = "except | groups | sim/member/b.cc";
-  EXPECT_THAT(CheckPlantedInclude("sim/member/b.cc", "sim/multi/a.h", row), IsEmpty());
+  EXPECT_THAT(CheckPlantedInclude("sim/member/b.cc", "extras/groups/sim/a.h", row), IsEmpty());
   EXPECT_THAT(CheckPlantedInclude("sim/member/b.cc", "sim/member/a.h", row),
               ElementsAre(StartsWith("tests/tidy/parts.txt:1: sim/member/b.cc needs no exception")));
 }
 
 TEST(CheckPartsTest, TheCentreGetsNoException) {
-  EXPECT_THAT(CheckPlantedInclude("sim/b.cc", "sim/multi/a.h", "except | groups | sim/b.cc"),
-              ElementsAre(StartsWith("sim/b.cc:1: the simulator must not include sim/multi/a.h")));
+  EXPECT_THAT(CheckPlantedInclude("sim/b.cc", "extras/groups/sim/a.h", "except | groups | sim/b.cc"),
+              ElementsAre(StartsWith("sim/b.cc:1: the simulator must not include extras/groups/sim/a.h")));
 }
 
 TEST(CheckPartsTest, EveryFileHasAPart) {

@@ -23,7 +23,7 @@ TEST(TidyTest, TheSourceTreeKeepsItsRules) {
 TEST(TidyTest, AnOptionalPartInTheCentreIsAViolation) {
   auto tree = ReadSourceTree(ProjectRoot());
   ASSERT_TRUE(tree.ok()) << tree.status();
-  tree->push_back(MakeSourceFile("sim/planted.cc", "#include \"sim/multi/simulation.h\"\n"));
+  tree->push_back(MakeSourceFile("sim/planted.cc", "#include \"extras/groups/sim/simulation.h\"\n"));
   Violations violations;
   CheckParts(*tree, violations);
   std::string report;

@@ -29,8 +29,8 @@
 #include "extras/groups/host/group_set_options.h"
 #include "extras/groups/host/replica_machine.h"
 #include "extras/groups/host/transport/multi_transport.h"
+#include "extras/groups/shared_log/shared_log.h"
 #include "runtime/group/group.h"
-#include "runtime/storage/shared_log/shared_log.h"
 
 namespace lockstep::runtime {
 

@@ -10,10 +10,10 @@
 #include "absl/status/status.h"
 #include "extras/groups/host/group_id.h"
 #include "extras/groups/host/transport/multi_transport.h"
+#include "extras/groups/shared_log/options.h"
 #include "runtime/codec/hello.h"
 #include "runtime/driver/host.h"
 #include "runtime/group/group_options.h"
-#include "runtime/storage/shared_log/options.h"
 
 namespace lockstep::runtime {
 

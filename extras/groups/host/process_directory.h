@@ -19,7 +19,7 @@
 #include "extras/groups/host/environment.h"
 #include "extras/groups/host/group_id.h"
 #include "extras/groups/host/group_set_options.h"
-#include "runtime/storage/shared_log/shared_log.h"
+#include "extras/groups/shared_log/shared_log.h"
 
 namespace lockstep::runtime {
 

@@ -19,13 +19,13 @@
 #include "extras/groups/host/replica_machine.h"
 #include "extras/groups/host/replica_records.h"
 #include "extras/groups/host/transport/multi_transport.h"
+#include "extras/groups/shared_log/shared_log.h"
 #include "runtime/driver/shared_resources.h"
 #include "runtime/group/backup.h"
 #include "runtime/group/group.h"
 #include "runtime/group/machine_kind.h"
 #include "runtime/group/promise_record.h"
 #include "runtime/lifetime.h"
-#include "runtime/storage/shared_log/shared_log.h"
 #include "runtime/storage/snapshots/file_snapshot_store.h"
 
 namespace lockstep::runtime {

@@ -10,12 +10,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "extras/groups/host/group_id.h"
+#include "extras/groups/shared_log/shared_log.h"
 #include "runtime/clock.h"
 #include "runtime/group/bootstrap/ancestry.h"
 #include "runtime/group/machine_kind.h"
 #include "runtime/group/shared_storage.h"
 #include "runtime/lifetime.h"
-#include "runtime/storage/shared_log/shared_log.h"
 
 namespace lockstep::runtime {
 

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "extras/groups/host/transport/multi_transport.h"
+#include "extras/groups/shared_log/shared_log.h"
 #include "runtime/node/node_metrics.h"
 #include "runtime/prometheus_text.h"
-#include "runtime/storage/shared_log/shared_log.h"
 
 namespace lockstep::runtime {
 namespace {

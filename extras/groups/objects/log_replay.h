@@ -15,9 +15,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "extras/groups/objects/bare_machine.h"
+#include "extras/groups/packs/pack_store.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/payload.h"
-#include "runtime/storage/packs/pack_store.h"
 
 namespace lockstep::runtime::objects {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
-#include "runtime/storage/packs/pack_store.h"
+#include "extras/groups/packs/pack_store.h"
 
 namespace lockstep::runtime::objects {
 

@@ -18,8 +18,8 @@
 #include "absl/status/statusor.h"
 #include "extras/groups/host/replica_machine.h"
 #include "extras/groups/objects/object_options.h"
+#include "extras/groups/packs/pack_store.h"
 #include "runtime/data_store.h"
-#include "runtime/storage/packs/pack_store.h"
 
 namespace lockstep::runtime::objects {
 

@@ -6,10 +6,10 @@
 
 #include "extras/groups/host/data_disk.h"
 #include "extras/groups/objects/object_options.h"
+#include "extras/groups/packs/pack_store.h"
 #include "runtime/clock.h"
 #include "runtime/files.h"
 #include "runtime/lifetime.h"
-#include "runtime/storage/packs/pack_store.h"
 
 namespace lockstep::runtime::objects {
 

@@ -10,8 +10,8 @@
 #include "absl/status/statusor.h"
 #include "extras/groups/host/process_directory.h"
 #include "extras/groups/objects/log_replay.h"
+#include "extras/groups/packs/pack_store.h"
 #include "runtime/group/read_only_files.h"
-#include "runtime/storage/packs/pack_store.h"
 
 namespace lockstep::runtime::objects {
 

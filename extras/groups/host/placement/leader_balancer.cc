@@ -7,7 +7,7 @@
 #include "base/little_endian.h"
 #include "extras/groups/host/transport/multi_transport.h"
 #include "extras/groups/host/transport/replica_id.h"
-#include "runtime/storage/shared_log/shared_log.h"
+#include "extras/groups/shared_log/shared_log.h"
 
 namespace lockstep::runtime {
 namespace {
