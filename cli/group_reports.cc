@@ -8,7 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/admin/survey.h"
+#include "extras/groups/client/admin/survey.h"
 
 namespace lockstep::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include "cli/arguments.h"
 #include "cli/group_reports.h"
 #include "cli/verbs.h"
-#include "client/group_admin.h"
+#include "extras/groups/client/group_admin.h"
 #include "extras/groups/objects/object_backup.h"
 #include "runtime/posix/posix_files.h"
 

@@ -36,7 +36,7 @@ SEARCHES = {
 NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/(znodes/)?model/|^runtime/memory/")
 # The simulator replaces this code, so simulated runs never execute it. docs/coverage.md says which tests cover it.
 BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/embed", "server/lockstepd", "server/member/posix"]
-FILES_BELOW_SEAMS = ("client/client.", "client/objects/object_client.", "server/telemetry/process_metrics.")
+FILES_BELOW_SEAMS = ("client/client.", "extras/groups/client/objects/object_client.", "server/telemetry/process_metrics.")
 # Bazel makes the compiler record paths below this directory.
 SANDBOX_PREFIX = pathlib.PurePath("/proc/self/cwd")
 

@@ -15,7 +15,7 @@
 
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
-#include "client/objects/object_client.h"
+#include "extras/groups/client/objects/object_client.h"
 #include "extras/groups/objects/object_replica.h"
 #include "lockstep/client.h"
 #include "lockstep/groups.h"

@@ -94,7 +94,7 @@ const std::vector<IncludeRule>& IncludeRules() {
        false},
       // What decides (caller, line) stands on the seams; client.cc puts it on Linux.
       {"client/client", {"client/", "runtime/"}, {"absl/"}, {}, true},
-      {"client/objects/object_client.cc", {"client/", "runtime/posix/thread_primitives.h"}, {"absl/"}, {}, false},
+      {"extras/groups/client/objects/object_client.cc", {"client/", "runtime/posix/thread_primitives.h"}, {"absl/"}, {}, false},
       {"client/", {"client/", "runtime/", "core/"}, {"absl/"}, {"runtime/posix", "runtime/node"}, false},
       {"cli/", {""}, {""}, {}, true},
       // An embedding program, with nothing but what everybody's may include.

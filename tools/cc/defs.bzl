@@ -16,7 +16,7 @@ _COLD_PACKAGES = [
     "cli",
     "cli/campaign",
     "cli/isolation",
-    "client/admin",
+    "extras/groups/client/admin",
     "sim/incident",
     "sim/script",
     "spec/trace",

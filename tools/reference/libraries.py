@@ -41,7 +41,7 @@ LIBRARIES = {
         extras/groups/host/replica_machine.h"""),
     "objects": Library(
         f"Any thread may call an `ObjectClient`. Only the node's event loop may call an `ObjectReplica`. {CALLBACKS}",
-        REQUESTS, "client/objects/object_client.h client/objects/object_types.h extras/groups/objects/object_options.h"),
+        REQUESTS, "extras/groups/client/objects/object_client.h extras/groups/client/objects/object_types.h extras/groups/objects/object_options.h"),
     "kv": Library("Any thread may encode and decode. Only the node may call the store.", STATUS),
     "core": Library(
         "The functions touch only their arguments. Use each `State` from one thread at a time.",

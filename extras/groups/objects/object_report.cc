@@ -66,7 +66,7 @@ MachineReport ReportOf(const ObjectStatus& status, const ObjectOptions& options)
       {"missing_chunks", "The chunks that wait to be fetched or repaired.", packs.missing_entries},
       {"repaired_chunks_total", "The chunks that were repaired from a peer.", status.repaired_chunks},
       {"lost_objects", "The objects with a chunk that no replica has supplied.", status.lost_objects},
-      // Administrative commands read this metric too (client/admin/plans.cc).
+      // Administrative commands read this metric too (extras/groups/client/admin/plans.cc).
       {"unreadable_entries", "The needed log entries whose chunks no replica has supplied.", status.unreadable_entries},
   };
   return report;

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "client/admin/admin_caller.h"
+#include "extras/groups/client/admin/admin_caller.h"
 #include "extras/groups/sim/client_process.h"
 #include "extras/groups/sim/context.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "client/multi_caller.h"
-#include "client/objects/object_caller.h"
+#include "extras/groups/client/objects/object_caller.h"
 #include "extras/groups/sim/context.h"
 #include "runtime/entropy.h"
 #include "sim/command.h"

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "client/multi_caller.h"
-#include "client/objects/object_types.h"
+#include "extras/groups/client/objects/object_types.h"
 #include "extras/groups/host/group_set_options.h"
 #include "extras/groups/host/placement/placement.h"
 #include "extras/groups/objects/object_options.h"

@@ -1,5 +1,5 @@
 // AdminService carries out the administrative requests (admin_protocol.h) that reach a GroupSet's client port. Each is
-// one step on this process; the client combines them (/client/admin). All calls happen on the scheduler's thread.
+// one step on this process; the client combines them (/extras/groups/client/admin). All calls happen on the scheduler's thread.
 #ifndef LOCKSTEP_EXTRAS_GROUPS_HOST_ADMIN_ADMIN_SERVICE_H_
 #define LOCKSTEP_EXTRAS_GROUPS_HOST_ADMIN_ADMIN_SERVICE_H_
 

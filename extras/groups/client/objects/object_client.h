@@ -12,8 +12,8 @@
 // and progress callback on the calling thread, so they may block. The callbacks of asynchronous methods run on the
 // Client's thread, or within the call if the operation is refused at once. They may start asynchronous operations or
 // destroy the Client, but blocking methods fail there with FailedPrecondition.
-#ifndef LOCKSTEP_CLIENT_OBJECTS_OBJECT_CLIENT_H_
-#define LOCKSTEP_CLIENT_OBJECTS_OBJECT_CLIENT_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CLIENT_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CLIENT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -26,7 +26,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "client/objects/object_types.h"
+#include "extras/groups/client/objects/object_types.h"
 
 namespace lockstep {
 
@@ -91,4 +91,4 @@ class ObjectClient final {
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_CLIENT_OBJECTS_OBJECT_CLIENT_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CLIENT_H_

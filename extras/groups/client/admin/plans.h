@@ -1,7 +1,7 @@
 // A Plan derives the next step of an administrative call from a fresh survey of its group. Nothing records a call's
 // progress except the group itself, so any client can repeat or continue it. Plans do no I/O.
-#ifndef LOCKSTEP_CLIENT_ADMIN_PLANS_H_
-#define LOCKSTEP_CLIENT_ADMIN_PLANS_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_PLANS_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_PLANS_H_
 
 #include <cstdint>
 #include <functional>
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client/admin/survey.h"
+#include "extras/groups/client/admin/survey.h"
 #include "extras/groups/host/admin/admin_protocol.h"
 #include "runtime/remedy.h"
 
@@ -27,7 +27,7 @@ struct Decision {
 
 using Plan = std::function<Decision(const Survey&)>;
 
-// GroupAdmin (client/group_admin.h) describes the calls that these plans carry out.
+// GroupAdmin (extras/groups/client/group_admin.h) describes the calls that these plans carry out.
 Plan PlanCreate(std::string kind, std::vector<uint32_t> processes);
 Plan PlanDestroy();
 // If `from` is 0, the plan only adds a voter.
@@ -39,4 +39,4 @@ Plan PlanRestore(std::string kind, std::string name, uint64_t source, uint32_t p
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_ADMIN_PLANS_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_PLANS_H_

@@ -1,5 +1,5 @@
 // These tests run ObjectCaller against a model of an object group, which answers in random order and fails on demand.
-#include "client/objects/object_caller.h"
+#include "extras/groups/client/objects/object_caller.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // These functions run the operations of an ObjectCaller that take more than one request. A transfer is owned by its
 // pending callbacks. The arguments have been validated, and object_caller.h describes the behaviour.
-#ifndef LOCKSTEP_CLIENT_OBJECTS_TRANSFERS_H_
-#define LOCKSTEP_CLIENT_OBJECTS_TRANSFERS_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_TRANSFERS_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_TRANSFERS_H_
 
 #include <cstdint>
 #include <functional>
@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/objects/object_caller.h"
+#include "extras/groups/client/objects/object_caller.h"
 
 namespace lockstep::client {
 
@@ -36,4 +36,4 @@ void StartDownload(Target target, const ObjectRange& range, ObjectCaller::Sink s
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_OBJECTS_TRANSFERS_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_TRANSFERS_H_

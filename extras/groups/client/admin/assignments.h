@@ -1,11 +1,11 @@
 // These functions choose the processes that take members, for the calls that concern all groups. They do no I/O.
-#ifndef LOCKSTEP_CLIENT_ADMIN_ASSIGNMENTS_H_
-#define LOCKSTEP_CLIENT_ADMIN_ASSIGNMENTS_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_ASSIGNMENTS_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_ASSIGNMENTS_H_
 
 #include <cstdint>
 #include <vector>
 
-#include "client/admin/survey.h"
+#include "extras/groups/client/admin/survey.h"
 
 namespace lockstep::client {
 
@@ -23,4 +23,4 @@ std::vector<Assignment> ChooseAdditions(const Survey& listing, uint32_t voters);
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_ADMIN_ASSIGNMENTS_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_ASSIGNMENTS_H_

@@ -1,6 +1,6 @@
 // ObjectChannel carries the requests of an ObjectCaller to the groups. It is not thread-safe.
-#ifndef LOCKSTEP_CLIENT_OBJECTS_OBJECT_CHANNEL_H_
-#define LOCKSTEP_CLIENT_OBJECTS_OBJECT_CHANNEL_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CHANNEL_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CHANNEL_H_
 
 #include <cstdint>
 #include <functional>
@@ -48,4 +48,4 @@ class MultiCallerChannel final : public ObjectChannel {
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_OBJECTS_OBJECT_CHANNEL_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CHANNEL_H_

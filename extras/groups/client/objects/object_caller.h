@@ -10,8 +10,8 @@
 // it does so within the call only for an invalid argument or an error of the source. An operation does not depend on
 // the ObjectCaller that started it. Closing the MultiCaller ends the operations with Cancelled. After that, no
 // operation may be started, and no source or sink may complete.
-#ifndef LOCKSTEP_CLIENT_OBJECTS_OBJECT_CALLER_H_
-#define LOCKSTEP_CLIENT_OBJECTS_OBJECT_CALLER_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CALLER_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CALLER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -23,8 +23,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/objects/object_channel.h"
-#include "client/objects/object_types.h"
+#include "extras/groups/client/objects/object_channel.h"
+#include "extras/groups/client/objects/object_types.h"
 
 namespace lockstep::client {
 
@@ -72,4 +72,4 @@ class ObjectCaller {
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_OBJECTS_OBJECT_CALLER_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_CALLER_H_

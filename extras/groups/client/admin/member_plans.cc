@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin/decisions.h"
-#include "client/admin/plans.h"
+#include "extras/groups/client/admin/decisions.h"
+#include "extras/groups/client/admin/plans.h"
 
 namespace lockstep::client {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/objects/object_channel.h"
+#include "extras/groups/client/objects/object_channel.h"
 
 #include <utility>
 

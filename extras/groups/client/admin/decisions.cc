@@ -1,4 +1,4 @@
-#include "client/admin/decisions.h"
+#include "extras/groups/client/admin/decisions.h"
 
 #include <algorithm>
 #include <set>

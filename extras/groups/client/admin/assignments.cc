@@ -1,4 +1,4 @@
-#include "client/admin/assignments.h"
+#include "extras/groups/client/admin/assignments.h"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-#include "client/objects/object_client.h"
+#include "extras/groups/client/objects/object_client.h"
 
 #include <atomic>
 #include <deque>
@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/objects/object_caller.h"
+#include "extras/groups/client/objects/object_caller.h"
 #include "runtime/posix/thread_primitives.h"
 
 namespace lockstep {

@@ -1,11 +1,11 @@
-#include "client/group_admin.h"
+#include "extras/groups/client/group_admin.h"
 
 #include <future>
 #include <memory>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin/admin_caller.h"
+#include "extras/groups/client/admin/admin_caller.h"
 
 namespace lockstep {
 namespace {

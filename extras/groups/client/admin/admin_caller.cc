@@ -1,4 +1,4 @@
-#include "client/admin/admin_caller.h"
+#include "extras/groups/client/admin/admin_caller.h"
 
 #include <algorithm>
 #include <map>
@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "client/admin/decisions.h"
+#include "extras/groups/client/admin/decisions.h"
 
 namespace lockstep::client {
 namespace {

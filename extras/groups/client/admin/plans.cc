@@ -1,5 +1,5 @@
 // These plans create, destroy, back up and recover a group.
-#include "client/admin/plans.h"
+#include "extras/groups/client/admin/plans.h"
 
 #include <algorithm>
 #include <set>
@@ -9,7 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/admin/decisions.h"
+#include "extras/groups/client/admin/decisions.h"
 
 namespace lockstep::client {
 namespace {

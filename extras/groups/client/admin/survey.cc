@@ -1,4 +1,4 @@
-#include "client/admin/survey.h"
+#include "extras/groups/client/admin/survey.h"
 
 #include <algorithm>
 #include <functional>

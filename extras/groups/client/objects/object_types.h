@@ -1,6 +1,6 @@
 // These types are shared by ObjectClient and ObjectCaller.
-#ifndef LOCKSTEP_CLIENT_OBJECTS_OBJECT_TYPES_H_
-#define LOCKSTEP_CLIENT_OBJECTS_OBJECT_TYPES_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_TYPES_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_TYPES_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -64,4 +64,4 @@ using ObjectProgress = std::function<void(uint64_t bytes)>;
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_CLIENT_OBJECTS_OBJECT_TYPES_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_TYPES_H_

@@ -1,6 +1,6 @@
 // A Survey holds what all known processes have reported about one group, or about all groups.
-#ifndef LOCKSTEP_CLIENT_ADMIN_SURVEY_H_
-#define LOCKSTEP_CLIENT_ADMIN_SURVEY_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_SURVEY_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_SURVEY_H_
 
 #include <cstdint>
 #include <map>
@@ -66,4 +66,4 @@ std::string AdviseOnFailedRestore(const runtime::ReplicaReport& replica);
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_ADMIN_SURVEY_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_SURVEY_H_

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/objects/transfers.h"
+#include "extras/groups/client/objects/transfers.h"
 
 namespace lockstep::client {
 namespace {

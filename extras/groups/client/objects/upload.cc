@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
-#include "client/objects/transfers.h"
+#include "extras/groups/client/objects/transfers.h"
 
 namespace lockstep::client {
 namespace {

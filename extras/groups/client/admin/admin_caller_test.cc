@@ -1,4 +1,4 @@
-#include "client/admin/admin_caller.h"
+#include "extras/groups/client/admin/admin_caller.h"
 
 #include <gtest/gtest.h>
 

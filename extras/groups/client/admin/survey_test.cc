@@ -1,5 +1,5 @@
 // These tests check what is concluded from given reports. admin_caller_test.cc runs the plans against processes.
-#include "client/admin/survey.h"
+#include "extras/groups/client/admin/survey.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/admin/plans.h"
+#include "extras/groups/client/admin/plans.h"
 #include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime {

@@ -1,9 +1,9 @@
-#include "client/objects/object_caller.h"
+#include "extras/groups/client/objects/object_caller.h"
 
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/objects/transfers.h"
+#include "extras/groups/client/objects/transfers.h"
 
 namespace lockstep::client {
 namespace {

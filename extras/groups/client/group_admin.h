@@ -8,8 +8,8 @@
 // respond. After any failure it can be repeated, by any client, and then continues where it stopped.
 //
 // All methods block and are thread-safe. They fail with FailedPrecondition in a callback of the client.
-#ifndef LOCKSTEP_CLIENT_GROUP_ADMIN_H_
-#define LOCKSTEP_CLIENT_GROUP_ADMIN_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_GROUP_ADMIN_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_GROUP_ADMIN_H_
 
 #include <chrono>
 #include <cstdint>
@@ -99,4 +99,4 @@ class GroupAdmin final {
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_CLIENT_GROUP_ADMIN_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_GROUP_ADMIN_H_

@@ -3,8 +3,8 @@
 //
 // AdminCaller accesses the system only through abstract interfaces, so the simulator runs it unchanged. It is not
 // thread-safe.
-#ifndef LOCKSTEP_CLIENT_ADMIN_ADMIN_CALLER_H_
-#define LOCKSTEP_CLIENT_ADMIN_ADMIN_CALLER_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_ADMIN_CALLER_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_ADMIN_CALLER_H_
 
 #include <cstdint>
 #include <deque>
@@ -16,9 +16,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/admin/assignments.h"
-#include "client/admin/plans.h"
 #include "client/multi_caller.h"
+#include "extras/groups/client/admin/assignments.h"
+#include "extras/groups/client/admin/plans.h"
 #include "runtime/lifetime.h"
 
 namespace lockstep::client {
@@ -46,7 +46,7 @@ class AdminCaller {
   // The call ends with Unavailable if it may have missed a group, whose processes are silent or cannot start it.
   // Its error gives each reason once, with the groups that have failed for it.
   void Replace(uint32_t from, uint32_t to, uint32_t voters, Done done);
-  // GroupAdmin (client/group_admin.h) describes these three calls.
+  // GroupAdmin (extras/groups/client/group_admin.h) describes these three calls.
   void Drain(uint32_t from, uint32_t voters, Done done);
   void Replicate(uint32_t voters, Done done);
   void Forget(uint32_t process, Done done);
@@ -85,4 +85,4 @@ class AdminCaller {
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_ADMIN_ADMIN_CALLER_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_ADMIN_CALLER_H_

@@ -1,6 +1,6 @@
 // These functions make the decisions that several plans share. Each survey is that of one group.
-#ifndef LOCKSTEP_CLIENT_ADMIN_DECISIONS_H_
-#define LOCKSTEP_CLIENT_ADMIN_DECISIONS_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_DECISIONS_H_
+#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_DECISIONS_H_
 
 #include <cstdint>
 #include <optional>
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/plans.h"
+#include "extras/groups/client/admin/plans.h"
 
 namespace lockstep::client::planning {
 
@@ -54,4 +54,4 @@ std::string Copied(const runtime::ReplicaReport* replica);
 
 }  // namespace lockstep::client::planning
 
-#endif  // LOCKSTEP_CLIENT_ADMIN_DECISIONS_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_ADMIN_DECISIONS_H_
