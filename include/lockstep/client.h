@@ -7,7 +7,7 @@
 
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
-#include "client/client.h"
 #include "extras/groups/client/group_admin.h"
+#include "runtime/client/client.h"
 
 #endif  // LOCKSTEP_INCLUDE_LOCKSTEP_CLIENT_H_

@@ -161,7 +161,7 @@ class Group final : public Consensus {
   // if all agree, DataLoss if two differ, and Unavailable if a member did not report.
   void CompareStates(AnswerDone done);
 
-  // ---- Clients in other processes (client/client.h).
+  // ---- Clients in other processes (runtime/client/client.h).
 
   // Serves clients at `address` on `network`, which outlives the group. Clients are told to use `announced`, or the
   // listening address if it is empty. Errors: those of CanServeClients and of the address.

@@ -93,7 +93,7 @@ class Node final : public Consensus {
   void Backup(const std::string& directory, ReadLevel level, AnswerDone done);
   void CompareStates(AnswerDone done) { group_->CompareStates(std::move(done)); }
 
-  // ---- Clients of other processes (client/client.h).
+  // ---- Clients of other processes (runtime/client/client.h).
 
   // Serves them at `address` ("host:port"; port 0: any) from now on, with the certificates of the nodes' connections if
   // there are any. `announced`: where clients reach it, if not there. The state machine must know clients' sessions, as

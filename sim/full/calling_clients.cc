@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/caller.h"
+#include "runtime/client/caller.h"
 #include "sim/full/goals.h"
 #include "sim/full/seams.h"
 #include "sim/wires.h"

@@ -1,5 +1,5 @@
 // CallingClients is the workload for simulations of whole nodes. It sends its operations through the production client
-// library (client/caller.h).
+// library (runtime/client/caller.h).
 //
 // The operations and the history check are those of client.h. Leader discovery, retries and deadlines are the
 // production code's, running on simulated connections and in virtual time. Several clients may share one process, whose

@@ -17,7 +17,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/client.h"
+#include "runtime/client/client.h"
 #include "tests/processes/process.h"
 #include "tests/support/scratch.h"
 

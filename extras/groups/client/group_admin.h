@@ -20,8 +20,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/client.h"
 #include "extras/groups/host/admin/reports.h"
+#include "runtime/client/client.h"
 
 namespace lockstep {
 

@@ -169,7 +169,7 @@ class GroupSet final {
   std::vector<GroupId> groups() const;
   std::optional<ReplicaStatus> status(GroupId group) const;
 
-  // ---- Clients in other processes (client/client.h).
+  // ---- Clients in other processes (runtime/client/client.h).
 
   // Serves the clients of all groups at `address` on `network`, which outlives this object. The address advertised to
   // clients is `announced`, or the listening address if that is empty. Errors: FailedPrecondition if clients are served

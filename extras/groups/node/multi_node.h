@@ -138,7 +138,7 @@ class MultiNode final {
   // that it lacks are lost. See GroupSet::ForceRestart.
   absl::Status ForceRestart(GroupId group, CallTimeout timeout = kDefaultTimeout);
 
-  // ---- Clients in other processes (client/client.h).
+  // ---- Clients in other processes (runtime/client/client.h).
 
   // Serves the clients of all groups at `address` ("host:port"; port 0 selects a free one). The address advertised to
   // clients is `announced`, or the listening address if that is empty. Only groups with a SessionMachine accept

@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 
-#include "client/multi_caller.h"
 #include "extras/groups/client/objects/object_caller.h"
 #include "extras/groups/sim/context.h"
+#include "runtime/client/multi_caller.h"
 #include "runtime/entropy.h"
 #include "sim/command.h"
 #include "sim/process/client_computer.h"

@@ -16,9 +16,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/multi_caller.h"
 #include "extras/groups/client/admin/assignments.h"
 #include "extras/groups/client/admin/plans.h"
+#include "runtime/client/multi_caller.h"
 #include "runtime/lifetime.h"
 
 namespace lockstep::client {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/multi_caller.h"
+#include "runtime/client/multi_caller.h"
 
 namespace lockstep::client {
 

@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
-#include "client/answer.h"
 #include "extras/groups/objects/object_format.h"
+#include "runtime/client/answer.h"
 
 namespace lockstep::client {
 

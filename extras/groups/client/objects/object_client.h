@@ -25,8 +25,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/client.h"
 #include "extras/groups/client/objects/object_types.h"
+#include "runtime/client/client.h"
 
 namespace lockstep {
 

@@ -7,8 +7,8 @@
 #include <functional>
 
 #include "absl/status/status.h"
-#include "client/answer.h"
 #include "extras/groups/objects/object_format.h"
+#include "runtime/client/answer.h"
 
 namespace lockstep {
 

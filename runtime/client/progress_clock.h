@@ -5,8 +5,8 @@
 // - while a connection works off a backlog, in which the request or its reply may be.
 //
 // Without transfer requests, the clock runs like the real one.
-#ifndef LOCKSTEP_CLIENT_PROGRESS_CLOCK_H_
-#define LOCKSTEP_CLIENT_PROGRESS_CLOCK_H_
+#ifndef LOCKSTEP_RUNTIME_CLIENT_PROGRESS_CLOCK_H_
+#define LOCKSTEP_RUNTIME_CLIENT_PROGRESS_CLOCK_H_
 
 #include <cstdint>
 #include <map>
@@ -71,4 +71,4 @@ class ProgressClock final : public runtime::Clock {
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_PROGRESS_CLOCK_H_
+#endif  // LOCKSTEP_RUNTIME_CLIENT_PROGRESS_CLOCK_H_

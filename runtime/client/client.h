@@ -12,8 +12,8 @@
 //
 // All methods are thread-safe. Callbacks run one at a time on the client's own thread. A callback may submit further
 // requests or destroy the client, but must not wait for it; see "Threads and callbacks" in docs/api.md.
-#ifndef LOCKSTEP_CLIENT_CLIENT_H_
-#define LOCKSTEP_CLIENT_CLIENT_H_
+#ifndef LOCKSTEP_RUNTIME_CLIENT_CLIENT_H_
+#define LOCKSTEP_RUNTIME_CLIENT_CLIENT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -25,7 +25,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/answer.h"
+#include "runtime/client/answer.h"
 #include "runtime/posix/call_timeout.h"
 #include "runtime/posix/tls_files.h"
 
@@ -179,4 +179,4 @@ class GroupClient final {
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_CLIENT_CLIENT_H_
+#endif  // LOCKSTEP_RUNTIME_CLIENT_CLIENT_H_

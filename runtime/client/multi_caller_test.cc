@@ -1,5 +1,5 @@
 // Tests a client of many groups against real client ports on an in-memory network.
-#include "client/multi_caller.h"
+#include "runtime/client/multi_caller.h"
 
 #include <gtest/gtest.h>
 

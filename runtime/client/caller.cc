@@ -1,11 +1,11 @@
-#include "client/caller.h"
+#include "runtime/client/caller.h"
 
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/port_connection.h"
+#include "runtime/client/port_connection.h"
 
 namespace lockstep::client {
 

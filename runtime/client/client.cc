@@ -1,4 +1,4 @@
-#include "client/client.h"
+#include "runtime/client/client.h"
 
 #include <algorithm>
 #include <atomic>
@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/caller.h"
-#include "client/multi_caller.h"
+#include "runtime/client/caller.h"
+#include "runtime/client/multi_caller.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/loop_thread.h"
 #include "runtime/posix/posix_entropy.h"

@@ -2,8 +2,8 @@
 //
 // A network partition produces no error. The client therefore closes a connection that makes no progress
 // (runtime/link_progress.h).
-#ifndef LOCKSTEP_CLIENT_PORT_CONNECTION_H_
-#define LOCKSTEP_CLIENT_PORT_CONNECTION_H_
+#ifndef LOCKSTEP_RUNTIME_CLIENT_PORT_CONNECTION_H_
+#define LOCKSTEP_RUNTIME_CLIENT_PORT_CONNECTION_H_
 
 #include <cstdint>
 #include <functional>
@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "client/member_connection.h"
+#include "runtime/client/member_connection.h"
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
 #include "runtime/group/clients/client_protocol.h"
@@ -78,4 +78,4 @@ class PortConnection final : public MemberConnection, private runtime::Connectio
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_PORT_CONNECTION_H_
+#endif  // LOCKSTEP_RUNTIME_CLIENT_PORT_CONNECTION_H_

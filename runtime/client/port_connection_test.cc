@@ -1,5 +1,5 @@
 // Tests that the connections to members tell a frozen peer from a slow link.
-#include "client/port_connection.h"
+#include "runtime/client/port_connection.h"
 
 #include <gtest/gtest.h>
 

@@ -2,8 +2,8 @@
 //
 // PortConnection implements it as a network connection. MultiCaller implements it as one group's part of a connection
 // that many groups share.
-#ifndef LOCKSTEP_CLIENT_MEMBER_CONNECTION_H_
-#define LOCKSTEP_CLIENT_MEMBER_CONNECTION_H_
+#ifndef LOCKSTEP_RUNTIME_CLIENT_MEMBER_CONNECTION_H_
+#define LOCKSTEP_RUNTIME_CLIENT_MEMBER_CONNECTION_H_
 
 #include <cstdint>
 #include <functional>
@@ -48,4 +48,4 @@ class MemberConnection {
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_MEMBER_CONNECTION_H_
+#endif  // LOCKSTEP_RUNTIME_CLIENT_MEMBER_CONNECTION_H_

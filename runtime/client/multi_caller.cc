@@ -1,4 +1,4 @@
-#include "client/multi_caller.h"
+#include "runtime/client/multi_caller.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,8 +6,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/port_connection.h"
-#include "client/progress_clock.h"
+#include "runtime/client/port_connection.h"
+#include "runtime/client/progress_clock.h"
 
 namespace lockstep::client {
 namespace {

@@ -9,8 +9,8 @@
 //
 // MultiCaller accesses the system only through abstract interfaces (clock, entropy, network), so the simulator runs it
 // unchanged. It is not thread-safe.
-#ifndef LOCKSTEP_CLIENT_MULTI_CALLER_H_
-#define LOCKSTEP_CLIENT_MULTI_CALLER_H_
+#ifndef LOCKSTEP_RUNTIME_CLIENT_MULTI_CALLER_H_
+#define LOCKSTEP_RUNTIME_CLIENT_MULTI_CALLER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -23,7 +23,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/caller.h"
+#include "runtime/client/caller.h"
 #include "runtime/clock.h"
 #include "runtime/group/clients/client_protocol.h"
 #include "runtime/lifetime.h"
@@ -111,4 +111,4 @@ class MultiCaller {
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_MULTI_CALLER_H_
+#endif  // LOCKSTEP_RUNTIME_CLIENT_MULTI_CALLER_H_

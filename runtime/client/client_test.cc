@@ -1,5 +1,5 @@
 // Tests the public client API against members over real sockets.
-#include "client/client.h"
+#include "runtime/client/client.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/multi_caller.h"
+#include "runtime/client/multi_caller.h"
 #include "runtime/group/clients/testing/fake_groups.h"
 #include "runtime/machine/map_machine.h"
 #include "runtime/machine/sessions.h"

@@ -1,6 +1,6 @@
 // Tests clients of a replicated list under network faults, crashes, power losses and partitions. Acknowledged commands
 // must appear exactly once, refused commands must not appear, and reads must not be stale.
-#include "client/caller.h"
+#include "runtime/client/caller.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/port_connection.h"
+#include "runtime/client/port_connection.h"
 
 #include <algorithm>
 #include <utility>

@@ -10,8 +10,8 @@
 //
 // Caller accesses the system only through abstract interfaces (clock, entropy, network), so the simulator runs it
 // unchanged. It is not thread-safe.
-#ifndef LOCKSTEP_CLIENT_CALLER_H_
-#define LOCKSTEP_CLIENT_CALLER_H_
+#ifndef LOCKSTEP_RUNTIME_CLIENT_CALLER_H_
+#define LOCKSTEP_RUNTIME_CLIENT_CALLER_H_
 
 #include <array>
 #include <cstdint>
@@ -25,8 +25,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client/answer.h"
-#include "client/member_connection.h"
+#include "runtime/client/answer.h"
+#include "runtime/client/member_connection.h"
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
 #include "runtime/group/clients/client_protocol.h"
@@ -164,4 +164,4 @@ class Caller {
 
 }  // namespace lockstep::client
 
-#endif  // LOCKSTEP_CLIENT_CALLER_H_
+#endif  // LOCKSTEP_RUNTIME_CLIENT_CALLER_H_
