@@ -7,8 +7,8 @@
 #include "absl/strings/str_split.h"
 #include "cli/campaign/report.h"
 #include "cli/escape.h"
-#include "sim/adapter/adapter_runner.h"
-#include "sim/adapter/findings.h"
+#include "extras/adapters/adapter_runner.h"
+#include "extras/adapters/findings.h"
 #include "sim/stacks/stacks.h"
 
 namespace lockstep::cli {

@@ -8,7 +8,7 @@
 #include "CLI/CLI.hpp"
 #include "absl/status/statusor.h"
 #include "cli/program.h"
-#include "sim/adapter/adapter.h"
+#include "extras/adapters/adapter.h"
 #include "traces/trace.pb.h"
 
 namespace lockstep::cli {

@@ -11,7 +11,7 @@
 #include "cli/arguments.h"
 #include "cli/campaign/report.h"
 #include "cli/verbs.h"
-#include "sim/adapter/conformance.h"
+#include "extras/adapters/conformance.h"
 
 namespace lockstep::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include "cli/campaign/report.h"
 #include "cli/fault_story.h"
 #include "cli/process_story.h"
-#include "sim/adapter/repeatable.h"
+#include "extras/adapters/repeatable.h"
 #include "sim/choices.h"
 #include "sim/recording/record.h"
 #include "sim/stacks/stacks.h"

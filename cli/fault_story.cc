@@ -22,7 +22,7 @@ constexpr size_t kEventsAfter = 4;
 constexpr size_t kPollsMin = 4;  // A process polls if it repeats a call this often with the same result.
 constexpr size_t kCulpritDeeds = 6;
 constexpr size_t kRoundsMin = 10;
-// The simulator blames a process with these words (sim/application/deployment.cc).
+// The simulator blames a process with these words (extras/programs/deployment.cc).
 constexpr const char* kHangs = " was asked to stop";
 constexpr const char* kKeepsFailing = " keeps failing";
 

@@ -37,8 +37,8 @@
 #include "cli/safe_output.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
-#include "sim/adapter/adapter_runner.h"
-#include "sim/adapter/conformance.h"
+#include "extras/adapters/adapter_runner.h"
+#include "extras/adapters/conformance.h"
 #include "sim/faults.h"
 #include "sim/stacks/stacks.h"
 

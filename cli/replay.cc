@@ -22,7 +22,7 @@
 #include "cli/terminal.h"
 #include "cli/trace_printer.h"
 #include "cli/verbs.h"
-#include "sim/adapter/repeatable.h"
+#include "extras/adapters/repeatable.h"
 #include "sim/recording/alignment.h"
 #include "sim/recording/recorded_check.h"
 #include "sim/recording/scenario_record.h"

@@ -24,7 +24,7 @@
 #include "cli/safe_output.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
-#include "sim/adapter/repeatable.h"
+#include "extras/adapters/repeatable.h"
 #include "sim/choices.h"
 #include "sim/recording/alignment.h"
 #include "sim/recording/record.h"

@@ -23,7 +23,7 @@
 #include "cli/recording_tools.h"
 #include "cli/scenario_replay.h"
 #include "cli/verbs.h"
-#include "sim/adapter/repeatable.h"
+#include "extras/adapters/repeatable.h"
 #include "sim/recording/play_record.h"
 #include "sim/script/script.h"
 #include "sim/script/setup.h"

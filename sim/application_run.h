@@ -1,4 +1,4 @@
-// These are the conventions by which campaigns and the shrinker talk to a run of an application (sim/application).
+// These are the conventions by which campaigns and the shrinker talk to a run of an application (extras/programs).
 #ifndef LOCKSTEP_SIM_APPLICATION_RUN_H_
 #define LOCKSTEP_SIM_APPLICATION_RUN_H_
 

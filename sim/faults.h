@@ -160,8 +160,8 @@ enum class Stack : uint8_t {
   kService,  // The same with the key-value store's services on it, and clients of theirs.
   kMember,   // The whole key-value server, from its start-up to its HTTP port, with operators (sim/member).
   kMulti,    // A process that hosts many groups and stores objects, with operators (extras/groups/sim).
-  kApplication,  // A user's processes, with the key-value servers that they embed or call (sim/application).
-  kAdapter,      // Any Raft library, in a child process behind a line protocol (sim/adapter).
+  kApplication,  // A user's processes, with the key-value servers that they embed or call (extras/programs).
+  kAdapter,      // Any Raft library, in a child process behind a line protocol (extras/adapters).
 };
 const char* ToString(Stack stack);
 std::optional<Stack> StackNamed(std::string_view name);

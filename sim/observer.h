@@ -51,7 +51,7 @@ struct StepEvent {
   uint64_t group = 0;
 };
 
-// An ExchangeEvent is one input to an adapter (sim/adapter) with its output. It takes the place of a start or a step.
+// An ExchangeEvent is one input to an adapter (extras/adapters) with its output. It takes the place of a start or a step.
 struct ExchangeEvent {
   uint64_t step = 0;  // This is 0 for a start.
   int64_t time_micros = 0;

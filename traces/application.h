@@ -10,7 +10,7 @@
 
 namespace lockstep::traces {
 
-// The evidence of a program's failure of progress has these words after its duration (sim/application/deployment.cc).
+// The evidence of a program's failure of progress has these words after its duration (extras/programs/deployment.cc).
 inline constexpr std::string_view kLacksProgress = " seconds without faults: ";
 // A log line that begins with these words announces a disturbance of a calm run (sim/disturbances.cc).
 inline constexpr std::string_view kDisturbanceBegins = "a disturbance begins";

@@ -14,7 +14,7 @@
 #include "cli/campaign/situations.h"
 #include "cli/escape.h"
 #include "cli/failure.h"
-#include "sim/adapter/protocol.h"
+#include "extras/adapters/protocol.h"
 #include "sim/campaign.h"
 #include "sim/stacks/stacks.h"
 

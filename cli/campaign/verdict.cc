@@ -12,8 +12,8 @@
 #include "cli/coverage_table.h"
 #include "cli/escape.h"
 #include "cli/failure.h"
+#include "extras/adapters/goals.h"
 #include "nlohmann/json.hpp"
-#include "sim/adapter/goals.h"
 
 namespace lockstep::cli {
 namespace {

@@ -7,9 +7,9 @@
 
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
+#include "extras/programs/deployment.h"
 #include "lockstep/kv_server.h"
 #include "lockstep/sim.h"
-#include "sim/application/deployment.h"
 
 namespace lockstep::sim {
 

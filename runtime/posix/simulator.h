@@ -1,4 +1,4 @@
-// Simulator replaces the operating system for nodes and clients in a simulated application (sim/application). Its
+// Simulator replaces the operating system for nodes and clients in a simulated application (extras/programs). Its
 // methods concern the simulated process that calls them. server/embed/simulator.h adds what only the store needs.
 #ifndef LOCKSTEP_RUNTIME_POSIX_SIMULATOR_H_
 #define LOCKSTEP_RUNTIME_POSIX_SIMULATOR_H_

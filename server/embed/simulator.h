@@ -1,5 +1,5 @@
 // Simulator adds to runtime::Simulator what the store, its client and `this_process` need in a simulated application
-// (sim/application). Its methods concern the simulated process that calls them.
+// (extras/programs). Its methods concern the simulated process that calls them.
 #ifndef LOCKSTEP_SERVER_EMBED_SIMULATOR_H_
 #define LOCKSTEP_SERVER_EMBED_SIMULATOR_H_
 

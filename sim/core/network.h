@@ -22,7 +22,7 @@
 
 namespace lockstep::sim {
 
-// An OpaqueMessage is a message of another Raft library (sim/adapter).
+// An OpaqueMessage is a message of another Raft library (extras/adapters).
 struct OpaqueMessage {
   std::string bytes;
   std::string label;  // This describes the message for people, and is not empty.

@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "core/check.h"
+#include "extras/adapters/stack_info.h"
 #include "extras/groups/sim/stack_info.h"
-#include "sim/adapter/stack_info.h"
-#include "sim/application/stack_info.h"
+#include "extras/programs/stack_info.h"
 #include "sim/core/stack_info.h"
 #include "sim/full/stack_info.h"
 #include "sim/member/stack_info.h"

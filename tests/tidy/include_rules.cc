@@ -83,9 +83,9 @@ const std::vector<IncludeRule>& IncludeRules() {
        {"runtime/node", "runtime/posix"},
        true},
       // It replaces the operating system below server/embed, runtime/node and the clients.
-      {"sim/application/", {"sim/", "kvsm/", "runtime/", "server/"}, {"absl/"}, {}, true},
+      {"extras/programs/", {"sim/", "kvsm/", "runtime/", "server/"}, {"absl/"}, {}, true},
       // It starts the processes of an adapter.
-      {"sim/adapter/child", {"sim/adapter/"}, {"absl/"}, {}, true},
+      {"extras/adapters/child", {"extras/adapters/"}, {"absl/"}, {}, true},
       {"sim/member/clients/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
       {"sim/",
        {"sim/", "core/", "spec/", "kvsm/", "traces/", "runtime/", "server/", "client/"},
@@ -243,7 +243,7 @@ void CheckPurity(const SourceTree& tree, Violations& violations) {
         for (std::string_view word : rule.words) {
           if (!HasWord(file.code[i], word)) continue;
           // This file replaces the library's steady clock, which must still work outside a simulated thread.
-          if (file.path == "sim/application/future_waits.cc" && word == "clock_gettime") continue;
+          if (file.path == "extras/programs/future_waits.cc" && word == "clock_gettime") continue;
           violations.push_back(absl::StrCat(file.path, ":", i + 1, ": '", std::string(word), "' has no place in ",
                                             std::string(rule.files), ", which must depend on its arguments alone"));
         }

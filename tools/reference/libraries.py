@@ -55,5 +55,5 @@ LIBRARIES = {
                    "sim/own/modelled_application.h"),
     "sim_disk": Library("Only the code of a simulated run may make these calls.", VIOLATIONS),
     "sim_kv": Library("Only the code of a simulated run may call a `Deployment`, a `Resource` or a `FaultScript`.",
-                      VIOLATIONS, "sim/application/deployment.h sim/application/fault_script.h"),
+                      VIOLATIONS, "extras/programs/deployment.h extras/programs/fault_script.h"),
 }
