@@ -3,8 +3,8 @@
 #include <array>
 
 #include "cli/fuzz_program.h"
+#include "server/sim/service/disk_runner.h"
 #include "sim/node_runner.h"
-#include "sim/service/disk_runner.h"
 #include "sim/table_runner.h"
 
 int main(int argc, char** argv) {

@@ -158,7 +158,7 @@ enum class Stack : uint8_t {
   kCore,     // The bare core with a simulated host.
   kFull,     // A whole node: driver, log files, snapshot files, codec, connections, state machine.
   kService,  // The same with the key-value store's services on it, and clients of theirs.
-  kMember,   // The whole key-value server, from its start-up to its HTTP port, with operators (sim/member).
+  kMember,   // The whole key-value server, from its start-up to its HTTP port, with operators (server/sim/member).
   kMulti,    // A process that hosts many groups and stores objects, with operators (extras/groups/sim).
   kApplication,  // A user's processes, with the key-value servers that they embed or call (extras/programs).
   kAdapter,      // Any Raft library, in a child process behind a line protocol (extras/adapters).

@@ -25,7 +25,7 @@ SIMULATOR = "//cli:lockstep"
 SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
 # These simulator directories are instrumented too, because the linker keeps only one copy of an inline function from a
 # shipped header, and that copy may come from them. Their own lines are not counted.
-INLINE_CALLERS = ["sim/careless", "sim/explore", "sim/member", "extras/groups/sim", "sim/process"]
+INLINE_CALLERS = ["sim/careless", "sim/explore", "server/sim/member", "extras/groups/sim", "sim/process"]
 STACKS = ["core", "full", "service", "member", "multi"]
 REPLAYS = ["traces/scenarios/*.scenario", "tests/scenarios/*.scenario", "traces/golden/*.trace"]
 SEARCHES = {

@@ -5,7 +5,7 @@
 #
 # SIMULATOR is //cli:lockstep-fuzz or //cli:lockstep-fuzz-nodes. The script builds it with instrumentation, runs it with
 # each --stack setting to collect a profile, and builds it again with that profile, as OUTPUT. All checks stay on. If
-# TARGET is set, the second build makes that program instead, for example //sim/service:sim_benchmark.
+# TARGET is set, the second build makes that program instead, for example //server/sim/service:sim_benchmark.
 set -euo pipefail
 shopt -s inherit_errexit
 output="$(readlink -m "${1:?usage: optimize.sh OUTPUT SIMULATOR [BAZEL_OPTION...]}")"

@@ -16,7 +16,7 @@
 #include "extras/programs/lanes.h"
 #include "extras/programs/real_calls.h"
 #include "server/embed/simulator.h"
-#include "sim/member/process.h"
+#include "server/sim/member/process.h"
 
 namespace lockstep::sim::app {
 

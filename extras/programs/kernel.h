@@ -19,7 +19,7 @@
 #include "extras/programs/program_disk.h"
 #include "extras/programs/program_nodes.h"
 #include "extras/programs/program_tables.h"
-#include "sim/member/context.h"
+#include "server/sim/member/context.h"
 
 namespace lockstep::sim::app {
 

@@ -9,7 +9,7 @@
 #include "extras/programs/piecewise_snapshots.h"
 #include "extras/programs/repeatable_heap.h"
 #include "runtime/node/node_options.h"
-#include "sim/member/simulated_node.h"
+#include "server/sim/member/simulated_node.h"
 
 namespace lockstep::sim::app {
 

@@ -3,7 +3,7 @@
 // The one door through which something is put on whole nodes. A node knows only this: bytes to propose, queries to look
 // up, replies to understand. ModelledApplication (sim/own) is what most people write: a state machine, a model of it,
 // and what clients ask. MapApplication is a map of registers under client sessions. An application may bring clients of
-// its own, who say what they say by kCall events, and a server of theirs on each node (sim/service).
+// its own, who say what they say by kCall events, and a server of theirs on each node (server/sim/service).
 #ifndef LOCKSTEP_SIM_FULL_APPLICATION_H_
 #define LOCKSTEP_SIM_FULL_APPLICATION_H_
 

@@ -1,4 +1,4 @@
-// This file produces the RunResult for simulations that have their own main loop, such as sim/member.
+// This file produces the RunResult for simulations that have their own main loop, such as server/sim/member.
 #ifndef LOCKSTEP_SIM_PROCESS_RUN_RESULT_H_
 #define LOCKSTEP_SIM_PROCESS_RUN_RESULT_H_
 

@@ -3,9 +3,9 @@
 #include <array>
 
 #include "extras/groups/sim/simulation.h"
-#include "sim/member/simulation.h"
+#include "server/sim/member/simulation.h"
+#include "server/sim/service/disk_runner.h"
 #include "sim/node_runner.h"
-#include "sim/service/disk_runner.h"
 #include "sim/stacks/stacks.h"
 #include "sim/table_runner.h"
 

@@ -9,10 +9,10 @@
 #include "extras/adapters/stack_info.h"
 #include "extras/groups/sim/stack_info.h"
 #include "extras/programs/stack_info.h"
+#include "server/sim/member/stack_info.h"
+#include "server/sim/service/stack_info.h"
 #include "sim/core/stack_info.h"
 #include "sim/full/stack_info.h"
-#include "sim/member/stack_info.h"
-#include "sim/service/stack_info.h"
 
 namespace lockstep::sim {
 

@@ -12,10 +12,10 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "server/sim/service/disk_runner.h"
 #include "sim/recording/replay.h"
 #include "sim/script/player.h"
 #include "sim/script/script.h"
-#include "sim/service/disk_runner.h"
 #include "tests/proof/recording_steps.h"
 #include "tests/proof/step_writer.h"
 #include "traces/recording_reader.h"

@@ -86,7 +86,7 @@ const std::vector<IncludeRule>& IncludeRules() {
       {"extras/programs/", {"sim/", "kvsm/", "runtime/", "server/"}, {"absl/"}, {}, true},
       // It starts the processes of an adapter.
       {"extras/adapters/child", {"extras/adapters/"}, {"absl/"}, {}, true},
-      {"sim/member/clients/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
+      {"server/sim/member/clients/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
       {"sim/",
        {"sim/", "core/", "spec/", "kvsm/", "traces/", "runtime/", "server/", "client/"},
        {"absl/", "google/protobuf/", "nlohmann/"},

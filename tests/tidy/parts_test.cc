@@ -16,11 +16,11 @@ using ::testing::StartsWith;
 Violations CheckPlantedInclude(const std::string& path, const std::string& header, const std::string& row = "") {
   const std::string table = row + R"(
 centre | simulator | sim/
-product | store | sim/member/
+product | store | server/sim/member/
 optional | groups | extras/groups/sim/ include/lockstep/groups.h
 )";
   Violations violations;
-  CheckParts({MakeSourceFile("tests/tidy/parts.txt", table), MakeSourceFile("sim/member/a.h", ""),
+  CheckParts({MakeSourceFile("tests/tidy/parts.txt", table), MakeSourceFile("server/sim/member/a.h", ""),
               MakeSourceFile("extras/groups/sim/a.h", ""), MakeSourceFile("include/lockstep/groups.h", ""),
               MakeSourceFile(path, "#include \"" + header + "\"\n")},
              violations);
@@ -28,7 +28,7 @@ optional | groups | extras/groups/sim/ include/lockstep/groups.h
 }
 
 TEST(CheckPartsTest, KeepsOptionalPartsOut) {
-  for (const std::string path : {"sim/b.cc", "sim/member/b.h"}) {
+  for (const std::string path : {"sim/b.cc", "server/sim/member/b.h"}) {
     for (const std::string header : {"extras/groups/sim/a.h", "lockstep/groups.h"}) {
       EXPECT_THAT(CheckPlantedInclude(path, header), ElementsAre(StartsWith(path + ":1: the "))) << header;
     }
@@ -43,10 +43,10 @@ TEST(CheckPartsTest, TestsToolsAndOptionalPartsMayIncludeThem) {
 }
 
 TEST(CheckPartsTest, AnExceptionMustBeNeeded) {
-  const std::string row = "except | groups | sim/member/b.cc";
-  EXPECT_THAT(CheckPlantedInclude("sim/member/b.cc", "extras/groups/sim/a.h", row), IsEmpty());
-  EXPECT_THAT(CheckPlantedInclude("sim/member/b.cc", "sim/member/a.h", row),
-              ElementsAre(StartsWith("tests/tidy/parts.txt:1: sim/member/b.cc needs no exception")));
+  const std::string row = "except | groups | server/sim/member/b.cc";
+  EXPECT_THAT(CheckPlantedInclude("server/sim/member/b.cc", "extras/groups/sim/a.h", row), IsEmpty());
+  EXPECT_THAT(CheckPlantedInclude("server/sim/member/b.cc", "server/sim/member/a.h", row),
+              ElementsAre(StartsWith("tests/tidy/parts.txt:1: server/sim/member/b.cc needs no exception")));
 }
 
 TEST(CheckPartsTest, TheCentreGetsNoException) {

@@ -6,7 +6,7 @@ benchmarks='
 core    | //core:core_benchmark
 kvsm    | //kvsm:kvsm_benchmark
 check   | //spec/linearizability:check_benchmark
-sim     | //sim/service:sim_benchmark
+sim     | //server/sim/service:sim_benchmark
 adapter | tests/adapters/bench.sh
 bugs    | tests/mutants/time_to_catch.sh
 transactions | //spec/linearizability/transactions:transactions_benchmark
