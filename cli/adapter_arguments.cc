@@ -7,9 +7,9 @@
 #include "absl/strings/str_split.h"
 #include "cli/campaign/report.h"
 #include "cli/escape.h"
+#include "cli/stacks/stacks.h"
 #include "extras/adapters/adapter_runner.h"
 #include "extras/adapters/findings.h"
-#include "sim/stacks/stacks.h"
 
 namespace lockstep::cli {
 

@@ -9,10 +9,10 @@
 #include "cli/campaign/report.h"
 #include "cli/fault_story.h"
 #include "cli/process_story.h"
+#include "cli/stacks/stacks.h"
 #include "extras/adapters/repeatable.h"
 #include "sim/choices.h"
 #include "sim/recording/record.h"
-#include "sim/stacks/stacks.h"
 #include "traces/application.h"
 #include "traces/text.h"
 

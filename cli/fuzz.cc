@@ -35,12 +35,12 @@
 #include "cli/program.h"
 #include "cli/progress.h"
 #include "cli/safe_output.h"
+#include "cli/stacks/stacks.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
 #include "extras/adapters/adapter_runner.h"
 #include "extras/adapters/conformance.h"
 #include "sim/faults.h"
-#include "sim/stacks/stacks.h"
 
 namespace lockstep::cli {
 namespace {

@@ -2,8 +2,8 @@
 #include "cli/dispatch.h"
 #include "cli/program.h"
 #include "cli/run_verbs.h"
+#include "cli/stacks/any_stack.h"
 #include "cli/verbs.h"
-#include "sim/stacks/any_stack.h"
 
 int main(int argc, char** argv) {
   using namespace lockstep::cli;

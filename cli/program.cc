@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "cli/campaign/report.h"
+#include "cli/stacks/build_fingerprint.h"
 #include "runtime/version.h"
-#include "sim/stacks/build_fingerprint.h"
 
 namespace lockstep::cli {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/stacks/stacks.h"
 #include "sim/recording/record.h"
 #include "sim/run.h"
-#include "sim/stacks/stacks.h"
 
 namespace lockstep::cli {
 

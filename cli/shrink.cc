@@ -22,6 +22,7 @@
 #include "cli/process_story.h"
 #include "cli/program.h"
 #include "cli/safe_output.h"
+#include "cli/stacks/stacks.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
 #include "extras/adapters/repeatable.h"
@@ -37,7 +38,6 @@
 #include "sim/shrink/shrinker.h"
 #include "sim/shrink/streams.h"
 #include "sim/shrink/transcriber.h"
-#include "sim/stacks/stacks.h"
 
 namespace lockstep::cli {
 namespace {

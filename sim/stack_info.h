@@ -1,6 +1,6 @@
 // A StackInfo says what campaigns, reports and shrinkers need to know about a stack.
 //
-// Each stack's directory defines one in its own stack_info.h, and sim/stacks lists them. A StackInfo refers to none of
+// Each stack's directory defines one in its own stack_info.h, and cli/stacks lists them. A StackInfo refers to none of
 // its stack's code, so every program knows every stack, and can merge its results, without linking it.
 #ifndef LOCKSTEP_SIM_STACK_INFO_H_
 #define LOCKSTEP_SIM_STACK_INFO_H_

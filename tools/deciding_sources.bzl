@@ -12,6 +12,6 @@ def deciding_sources(subdirectories = []):
         ),
         visibility = [
             "//runtime/recording:__pkg__",
-            "//sim/stacks:__pkg__",
+            "//cli/stacks:__pkg__",
         ],
     )

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "cli/stacks/stacks.h"
 #include "sim/faults.h"
-#include "sim/stacks/stacks.h"
 
 namespace lockstep::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/stacks/stacks.h"
+#include "cli/stacks/stacks.h"
 
 namespace lockstep::cli {
 

@@ -6,11 +6,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/stacks/stacks.h"
 #include "core/effect.h"
 #include "core/types.h"
 #include "sim/excuses.h"
 #include "sim/promises.h"
-#include "sim/stacks/stacks.h"
 #include "spec/properties/goals.h"
 
 namespace lockstep::cli {

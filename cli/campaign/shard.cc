@@ -14,9 +14,9 @@
 #include "cli/campaign/situations.h"
 #include "cli/escape.h"
 #include "cli/failure.h"
+#include "cli/stacks/stacks.h"
 #include "extras/adapters/protocol.h"
 #include "sim/campaign.h"
-#include "sim/stacks/stacks.h"
 
 namespace lockstep::cli {
 namespace {

@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/stacks/stacks.h"
 #include "sim/application_run.h"
 #include "sim/observer.h"
-#include "sim/stacks/stacks.h"
 #include "sim/swarm.h"
 
 namespace lockstep::cli {

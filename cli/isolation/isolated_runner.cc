@@ -14,8 +14,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/isolation/run_stream.h"
+#include "cli/stacks/stacks.h"
 #include "sim/own/user_call.h"
-#include "sim/stacks/stacks.h"
 #include "sim/world.h"
 
 namespace lockstep::cli {

@@ -15,10 +15,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/stacks/any_stack.h"
 #include "sim/choices.h"
 #include "sim/explore/search.h"
 #include "sim/run.h"
-#include "sim/stacks/any_stack.h"
 #include "sim/swarm.h"
 #include "tests/mutants/searches.h"
 

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/stacks/any_stack.h"
+#include "cli/stacks/any_stack.h"
 #include "sim/swarm.h"
 
 namespace lockstep::sim {

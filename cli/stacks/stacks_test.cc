@@ -1,4 +1,4 @@
-#include "sim/stacks/stacks.h"
+#include "cli/stacks/stacks.h"
 
 #include <array>
 #include <cstdint>

@@ -1,6 +1,6 @@
 // These functions find the description of a stack, and run a scenario on the stacks that a program links.
-#ifndef LOCKSTEP_SIM_STACKS_STACKS_H_
-#define LOCKSTEP_SIM_STACKS_STACKS_H_
+#ifndef LOCKSTEP_CLI_STACKS_STACKS_H_
+#define LOCKSTEP_CLI_STACKS_STACKS_H_
 
 #include <span>
 #include <string_view>
@@ -30,4 +30,4 @@ RunResult RunLinked(std::span<const LinkedStack> stacks, const Scenario& scenari
 
 }  // namespace lockstep::sim
 
-#endif  // LOCKSTEP_SIM_STACKS_STACKS_H_
+#endif  // LOCKSTEP_CLI_STACKS_STACKS_H_

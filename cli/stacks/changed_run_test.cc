@@ -3,12 +3,12 @@
 
 #include <string>
 
+#include "cli/stacks/any_stack.h"
+#include "cli/stacks/stacks.h"
 #include "sim/recording/record.h"
 #include "sim/recording/replay.h"
 #include "sim/shrink/events.h"
 #include "sim/shrink/streams.h"
-#include "sim/stacks/any_stack.h"
-#include "sim/stacks/stacks.h"
 #include "sim/swarm.h"
 
 namespace lockstep::sim {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/stacks/any_stack.h"
 #include "sim/recording/record.h"
 #include "sim/recording/recorded_check.h"
-#include "sim/stacks/any_stack.h"
 #include "sim/swarm.h"
 #include "traces/groups.h"
 #include "traces/text.h"

@@ -1,12 +1,12 @@
-#include "sim/stacks/any_stack.h"
+#include "cli/stacks/any_stack.h"
 
 #include <array>
 
+#include "cli/stacks/stacks.h"
 #include "extras/groups/sim/simulation.h"
 #include "server/sim/member/simulation.h"
 #include "server/sim/service/disk_runner.h"
 #include "sim/node_runner.h"
-#include "sim/stacks/stacks.h"
 #include "sim/table_runner.h"
 
 namespace lockstep::sim {

@@ -1,7 +1,7 @@
 // This file links every stack that --stack can select. It is separate from stacks.h, so that only the programs that
 // need the server and the groups link them.
-#ifndef LOCKSTEP_SIM_STACKS_ANY_STACK_H_
-#define LOCKSTEP_SIM_STACKS_ANY_STACK_H_
+#ifndef LOCKSTEP_CLI_STACKS_ANY_STACK_H_
+#define LOCKSTEP_CLI_STACKS_ANY_STACK_H_
 
 #include <span>
 
@@ -18,4 +18,4 @@ RunResult RunAnyStack(const Scenario& scenario, Choices& choices, Observer* obse
 
 }  // namespace lockstep::sim
 
-#endif  // LOCKSTEP_SIM_STACKS_ANY_STACK_H_
+#endif  // LOCKSTEP_CLI_STACKS_ANY_STACK_H_
