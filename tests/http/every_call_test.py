@@ -19,7 +19,7 @@ from clients import DATA, END_STREAM, HEADERS, Http2, WebSocket, grpc_message, p
 from server import Server, b64, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / 'tests/zookeeper'))
+sys.path.append(str(ROOT / 'server/zookeeper/tests'))
 from wire import CREATED, NO_NODE, Connection, Op, Request, connect_request, pack_buffer  # noqa: E402
 
 LOCKSTEPD = os.path.abspath(sys.argv.pop(1))

@@ -58,7 +58,7 @@ def mutant(name, sources, in_sample = False):
         tags = ["manual"],
     )
 
-    # The same bug behind the adapter protocol: tests/adapters/planted.sh.
+    # The same bug behind the adapter protocol: extras/adapters/tests/planted.sh.
     cc_binary(
         name = name + "_adapter",
         srcs = patched,
@@ -67,7 +67,7 @@ def mutant(name, sources, in_sample = False):
         deps = separate + ["//examples/adapters:core_adapter_main"],
         tags = ["manual"],
         visibility = [
-            "//tests/adapters:__pkg__",
+            "//extras/adapters/tests:__pkg__",
         ],
     )
     native.sh_test(

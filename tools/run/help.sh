@@ -35,7 +35,7 @@ verb_help() {
     run_kubernetes) exec "$root/tests/kubernetes/run.sh" --help ;;
     run_soak) exec "$root/tests/load/soak.sh" --help ;;
     run_platforms) exec "$root/tests/platforms/platforms.sh" --help ;;
-    run_zookeeper_clients) exec "$root/tests/zookeeper/suites.py" --help ;;
+    run_zookeeper_clients) exec "$root/server/zookeeper/tests/suites.py" --help ;;
   esac
   echo "./run $verb: $(lookup "$verbs" "$verb" 3)"
   case "$how" in

@@ -7,7 +7,7 @@ core    | //core:core_benchmark
 kvsm    | //kvsm:kvsm_benchmark
 check   | //spec/linearizability:check_benchmark
 sim     | //server/sim/service:sim_benchmark
-adapter | tests/adapters/bench.sh
+adapter | extras/adapters/tests/bench.sh
 bugs    | tests/mutants/time_to_catch.sh
 transactions | //spec/linearizability/transactions:transactions_benchmark
 formats | //spec/linearizability/format:read_benchmark
@@ -21,9 +21,9 @@ log     | //runtime/posix:log_benchmark
 cluster | //tests/processes:cluster_benchmark
 overload | //tests/load/node:overload
 recording | //tests/recording:cost
-groups  | //tests/groups:groups_benchmark
+groups  | //extras/groups/tests:groups_benchmark
 embed   | //tests/kv:embed_benchmark
-objects | //tests/filestore:objects_benchmark
+objects | //extras/groups/tests/filestore:objects_benchmark
 '
 
 run_chaos() {
@@ -54,7 +54,7 @@ run_zookeeper_clients() {
   unpack_packages "$state/kdc" krb5-kdc krb5-admin-server
   unpack_packages "$unpacked" clickhouse-server patroni
   build_binary //server/lockstepd lockstepd
-  LOCKSTEPD="$state/lockstepd" KDC="$state/kdc" UNPACKED="$unpacked" exec "$root/tests/zookeeper/suites.py" "$@"
+  LOCKSTEPD="$state/lockstepd" KDC="$state/kdc" UNPACKED="$unpacked" exec "$root/server/zookeeper/tests/suites.py" "$@"
 }
 
 run_kubernetes() {

@@ -5,11 +5,11 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "extras/groups/tests/cluster.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "lockstep/client.h"
 #include "runtime/posix/testing/test_certificates.h"
-#include "tests/groups/cluster.h"
 
 namespace lockstep::tests {
 namespace {

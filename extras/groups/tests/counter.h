@@ -1,6 +1,6 @@
 // Counter is a state machine that only counts its commands, so that benchmarks measure the cost of replication alone.
-#ifndef LOCKSTEP_TESTS_GROUPS_COUNTER_H_
-#define LOCKSTEP_TESTS_GROUPS_COUNTER_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_TESTS_COUNTER_H_
+#define LOCKSTEP_EXTRAS_GROUPS_TESTS_COUNTER_H_
 
 #include <cstdint>
 #include <memory>
@@ -36,4 +36,4 @@ class Counter final : public runtime::StateMachine {
 
 }  // namespace lockstep::tests
 
-#endif  // LOCKSTEP_TESTS_GROUPS_COUNTER_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_TESTS_COUNTER_H_

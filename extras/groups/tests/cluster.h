@@ -1,8 +1,8 @@
 // GroupCluster is a test fixture that runs MultiNodes in this process, on real threads, files and loopback sockets.
 //
 // Its functions have long timeouts, and retry requests that an election interrupts, so that tests pass on a slow host.
-#ifndef LOCKSTEP_TESTS_GROUPS_CLUSTER_H_
-#define LOCKSTEP_TESTS_GROUPS_CLUSTER_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_TESTS_CLUSTER_H_
+#define LOCKSTEP_EXTRAS_GROUPS_TESTS_CLUSTER_H_
 
 #include <atomic>
 #include <cstdint>
@@ -70,4 +70,4 @@ class GroupCluster : public testing::Test {
 
 }  // namespace lockstep::tests
 
-#endif  // LOCKSTEP_TESTS_GROUPS_CLUSTER_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_TESTS_CLUSTER_H_

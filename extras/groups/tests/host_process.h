@@ -7,8 +7,8 @@
 //     load N WINDOW BYTES SECONDS  writes to each of them that it leads       "DONE FAILED"
 //
 // A child counts a group as led once it has committed an entry of its own term, and so can acknowledge writes.
-#ifndef LOCKSTEP_TESTS_GROUPS_HOST_PROCESS_H_
-#define LOCKSTEP_TESTS_GROUPS_HOST_PROCESS_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_TESTS_HOST_PROCESS_H_
+#define LOCKSTEP_EXTRAS_GROUPS_TESTS_HOST_PROCESS_H_
 
 #include <array>
 #include <cstdint>
@@ -61,4 +61,4 @@ class HostProcesses {
 
 }  // namespace lockstep::tests
 
-#endif  // LOCKSTEP_TESTS_GROUPS_HOST_PROCESS_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_TESTS_HOST_PROCESS_H_

@@ -1,4 +1,4 @@
-#include "tests/groups/cluster.h"
+#include "extras/groups/tests/cluster.h"
 
 #include <unistd.h>
 

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "cli/group_recordings.h"
+#include "extras/groups/tests/cluster.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "sim/incident/member.h"
-#include "tests/groups/cluster.h"
 #include "traces/recording_reader.h"
 
 namespace lockstep::tests {

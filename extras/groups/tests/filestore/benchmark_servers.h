@@ -1,6 +1,6 @@
 // This header declares the three server processes of the object benchmark, and the kernel's statistics about them.
-#ifndef LOCKSTEP_TESTS_FILESTORE_BENCHMARK_SERVERS_H_
-#define LOCKSTEP_TESTS_FILESTORE_BENCHMARK_SERVERS_H_
+#ifndef LOCKSTEP_EXTRAS_GROUPS_TESTS_FILESTORE_BENCHMARK_SERVERS_H_
+#define LOCKSTEP_EXTRAS_GROUPS_TESTS_FILESTORE_BENCHMARK_SERVERS_H_
 
 #include <sys/types.h>
 
@@ -49,4 +49,4 @@ class Servers {
 
 }  // namespace lockstep::tests
 
-#endif  // LOCKSTEP_TESTS_FILESTORE_BENCHMARK_SERVERS_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_TESTS_FILESTORE_BENCHMARK_SERVERS_H_

@@ -21,7 +21,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "extras/groups/host/group_set_options.h"
-#include "tests/groups/host_process.h"
+#include "extras/groups/tests/host_process.h"
 
 namespace lockstep::tests {
 namespace {

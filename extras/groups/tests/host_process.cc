@@ -1,4 +1,4 @@
-#include "tests/groups/host_process.h"
+#include "extras/groups/tests/host_process.h"
 
 #include <atomic>
 #include <chrono>
@@ -15,8 +15,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "extras/groups/tests/counter.h"
 #include "lockstep/groups.h"
-#include "tests/groups/counter.h"
 #include "tests/support/scratch.h"
 
 namespace lockstep::tests {

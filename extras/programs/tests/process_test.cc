@@ -7,10 +7,10 @@
 #include <stdexcept>
 #include <thread>
 
+#include "extras/programs/tests/manual.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "lockstep/sim_kv.h"
-#include "tests/application/manual.h"
 
 namespace lockstep::sim {
 namespace {

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "extras/programs/tests/manual.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "lockstep/disk.h"
 #include "lockstep/groups.h"
-#include "tests/application/manual.h"
 
 namespace lockstep {
 namespace {

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Measures which of the core's planted safety bugs the portable checks catch through the core's adapter.
 #
-#   tests/adapters/planted.sh [ID...]
+#   extras/adapters/tests/planted.sh [ID...]
 #
 # Each bug gets up to SEEDS seeds (default: 400) without leases, and as many with them. The last line counts the bugs.
 set -euo pipefail
-cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
+cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.."
 seeds="${SEEDS:-400}"
 
 # A safety bug is in core/, is not filed under liveness (L and X), and violates a property of each step in the matrix.

@@ -3,7 +3,7 @@
 #
 # It prints the steps per CPU second, and the mean CPU time to find each violation. The time includes all children.
 set -euo pipefail
-cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
+cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.."
 name="${1:-libraft}" seeds="${2:-1000}"
 ./run adapters "$name" >/dev/null
 ./run fuzz --adapter=true --list-faults >/dev/null

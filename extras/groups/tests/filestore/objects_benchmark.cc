@@ -23,9 +23,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "examples/filestore/arguments.h"
+#include "extras/groups/tests/filestore/benchmark_servers.h"
 #include "lockstep/client.h"
 #include "lockstep/objects.h"
-#include "tests/filestore/benchmark_servers.h"
 
 namespace lockstep::tests {
 namespace {

@@ -1,6 +1,6 @@
 """Records the test data of server/zookeeper/files with Debian's ZooKeeper.
 
-    /usr/bin/python3 -B tests/zookeeper/record_import_data.py NEW_DIRECTORY
+    /usr/bin/python3 -B server/zookeeper/tests/record_import_data.py NEW_DIRECTORY
 
 Every server is stopped with SIGKILL. Each data set has a file `served.txt` with the nodes and sessions that ZooKeeper
 served at the end. Whether a snapshot is fuzzy depends on timing, and the C++ test fails unless some of them are.

@@ -5,10 +5,10 @@
 #include <mutex>
 #include <string>
 
+#include "extras/groups/tests/cluster.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "runtime/machine/map_machine.h"
-#include "tests/groups/cluster.h"
 
 namespace lockstep::tests {
 namespace {

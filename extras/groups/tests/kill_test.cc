@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "extras/groups/tests/host_process.h"
 #include "gtest/gtest.h"
 #include "lockstep/client.h"
-#include "tests/groups/host_process.h"
 
 namespace lockstep::tests {
 namespace {

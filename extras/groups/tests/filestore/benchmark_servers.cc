@@ -1,4 +1,4 @@
-#include "tests/filestore/benchmark_servers.h"
+#include "extras/groups/tests/filestore/benchmark_servers.h"
 
 #include <ctime>
 #include <fstream>
