@@ -27,7 +27,7 @@ SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
 # shipped header, and that copy may come from them. Their own lines are not counted.
 INLINE_CALLERS = ["sim/careless", "sim/explore", "server/sim/member", "extras/groups/sim", "sim/process"]
 STACKS = ["core", "full", "service", "member", "multi"]
-REPLAYS = ["traces/scenarios/*.scenario", "tests/scenarios/*.scenario", "traces/golden/*.trace"]
+REPLAYS = ["traces/scenarios/*.scenario", "tests/raft/scenarios/*.scenario", "traces/golden/*.trace"]
 SEARCHES = {
     "explore-elections": "--terms=3 --elections=3 --entries=1",
     "explore-changes": "--leader=1 --elections=1 --entries=0 --transfers=1 --changes=1 --target=remove:2",

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ./run prove: checks the Coq proof in spec/proof, and checks traces of the Raft core with a checker extracted from it.
 #
-# ./run installs Coq first. The tests in tests/proof set the two variables below to check a modified copy of the proof.
+# ./run installs Coq first. The tests in tests/raft/proof set the two variables below to check a modified copy of the proof.
 set -euo pipefail
 
 root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
@@ -25,17 +25,17 @@ usage: ./run prove                      check the proofs about the protocol and 
                    [--start-seed=S]     ... beginning with seed S
                    [--stack=NAME]       ... of one stack: core, full, service, spec (random walks over spec/model),
                                         or sessions (random logs for SessionMachine)
-       ./run prove --planted[=ID,...]   check that the checker alone detects the bugs in tests/proof/planted.txt
+       ./run prove --planted[=ID,...]   check that the checker alone detects the bugs in tests/raft/proof/planted.txt
        ./run prove --compare=N          compare the core with its translation to Coq on the scenario files, on directed
                                         calls, and on N fresh seeds of the core stack and of the full stack, and check
                                         that the proof's host allows the runs of these seeds
                    [--start-seed=S] [--stack=core|full]
                    [--branches]         ... but mutate nothing, skip the host, and require every reachable branch
        ./run prove --translator-bugs[=NAME,...]
-                                        check that the comparison detects the bugs in tests/proof/translator_bugs.txt
+                                        check that the comparison detects the bugs in tests/raft/proof/translator_bugs.txt
        ./run prove --break-proof[=ID,...]
-                                        check that the bugs in tests/proof/proof_breakers.txt break the core's proof
-       ./run prove --refute[=ID,...]    check that the bugs in tests/proof/refutations.txt falsify the core's theorems
+                                        check that the bugs in tests/raft/proof/proof_breakers.txt break the core's proof
+       ./run prove --refute[=ID,...]    check that the bugs in tests/raft/proof/refutations.txt falsify the core's theorems
        ./run prove --renamed            check the core's proof after renaming all local variables
 
 Exit status: 0 proved or accepted; 1 the proof fails or a run is rejected; 2 nothing could be checked.
@@ -116,10 +116,10 @@ checker() { (ulimit -s "$(ulimit -Hs)" && exec "$work/checker" "$@"); }
 
 check_files() {
   local -a statuses
-  build_targets //tests/proof:file_steps
+  build_targets //tests/raft/proof:file_steps
   set +e
   # Both programs quote the files, so cat makes control characters visible.
-  { "$root/bazel-bin/tests/proof/file_steps" "$@" 2>&1 >&3 | cat -v >&2; } 3>&1 | checker | cat -v
+  { "$root/bazel-bin/tests/raft/proof/file_steps" "$@" 2>&1 >&3 | cat -v >&2; } 3>&1 | checker | cat -v
   statuses=("${PIPESTATUS[@]}")
   set -e
   if [[ ${statuses[1]} -eq 0 && ${statuses[0]} -ne 0 ]]; then return 2; fi
@@ -133,18 +133,18 @@ check_seeds() {
   if [[ $1 == spec ]]; then program=spec_steps enough=$walks_for_coverage options+=(--spec); fi
   if [[ $count -ge $enough ]]; then options+=(--require-all); fi
   if [[ $1 == sessions ]]; then options=(); fi
-  build_targets "//tests/proof:$program"
+  build_targets "//tests/raft/proof:$program"
   echo "Again: ./run prove --seeds=$count --start-seed=$first$([[ $# -gt 1 ]] || echo " --stack=$1")"
   for stack in "$@"; do
     # The spec_steps program has no STACK parameter. If $stack is "spec", the unquoted ${stack#spec} is empty, so the
     # shell passes no argument in its place.
     # shellcheck disable=SC2086
-    "$root/bazel-bin/tests/proof/$program" ${stack#spec} "$first" "$count" || exit
+    "$root/bazel-bin/tests/raft/proof/$program" ${stack#spec} "$first" "$count" || exit
   done | checker "${options[@]}"
 }
 
-# Prints the expected result for the planted bug $1, as listed in tests/proof/planted.txt.
-expectation() { sed -n "s/^$1  *//p" "$root/tests/proof/planted.txt"; }
+# Prints the expected result for the planted bug $1, as listed in tests/raft/proof/planted.txt.
+expectation() { sed -n "s/^$1  *//p" "$root/tests/raft/proof/planted.txt"; }
 
 # Prints the ids of the planted bugs that change a file whose path matches $1.
 bugs_in() { grep -lE "^\+\+\+ b/($1)" "$root"/tests/mutants/patches/*.patch | sed 's|.*/||; s/\.patch$//' | sort -V; }
@@ -242,13 +242,13 @@ main() {
 
   if [[ $core_command == break-proof ]]; then
     for id in $(safety_bugs | grep -xFf <(bugs_in core/)); do
-      grep -q "^$id " "$root/tests/proof/proof_breakers.txt" || die 1 "tests/proof/proof_breakers.txt lacks the bug $id"
+      grep -q "^$id " "$root/tests/raft/proof/proof_breakers.txt" || die 1 "tests/raft/proof/proof_breakers.txt lacks the bug $id"
     done
   fi
 
   build_proof
   if [[ -n $core_command ]]; then
-    if [[ ! $core_command =~ ^(break-proof|refute|renamed)$ ]]; then build_targets //tests/proof:core_steps; fi
+    if [[ ! $core_command =~ ^(break-proof|refute|renamed)$ ]]; then build_targets //tests/raft/proof:core_steps; fi
     if [[ -n $seeds ]]; then
       names=("$seeds" "${first:=$SRANDOM}" "${stacks[@]}")
       echo "Again: ./run prove $*$([[ $* == *--start-seed=* ]] || echo " --start-seed=$first")"

@@ -14,7 +14,7 @@ set -euo pipefail
 root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
 build="${LOCKSTEP_BUILD_DIRECTORY:-$root/.build}"
 work="$build/core-proof"
-steps="$root/bazel-bin/tests/proof/core_steps"
+steps="$root/bazel-bin/tests/raft/proof/core_steps"
 # One simulated step in this many is also mutated.
 mutate=40
 # A bug in the translator must show within this many seeds.
@@ -115,7 +115,7 @@ compare() {
   return "$status"
 }
 
-# Requires that unmutated calls take every branch but those of tests/proof/unreachable.txt.
+# Requires that unmutated calls take every branch but those of tests/raft/proof/unreachable.txt.
 check_branches() {
   local status=0
   enter "$work-probes" --probes
@@ -134,9 +134,9 @@ check_branches() {
            status = 1
          }
          exit status
-       }' missed "$root/tests/proof/unreachable.txt" ||
-    die 1 'take these branches in tests/proof/directed_calls.cc, or correct tests/proof/unreachable.txt'
-  echo 'tests/proof/unreachable.txt says why no call can take the others.'
+       }' missed "$root/tests/raft/proof/unreachable.txt" ||
+    die 1 'take these branches in tests/raft/proof/directed_calls.cc, or correct tests/raft/proof/unreachable.txt'
+  echo 'tests/raft/proof/unreachable.txt says why no call can take the others.'
 }
 
 check_translator_bugs() {
@@ -155,7 +155,7 @@ check_translator_bugs() {
     if [[ -n $verdict ]]; then found=$((found + 1)); fi
     tried=$((tried + 1))
     printf '%-20s %s\n' "$name" "${verdict:-MISSED}"
-  done <"$root/tests/proof/translator_bugs.txt"
+  done <"$root/tests/raft/proof/translator_bugs.txt"
   echo "$found of $tried bugs in the translator found"
   [[ $tried -gt 0 && $found -eq $tried ]]
 }
@@ -178,7 +178,7 @@ check_refutations() {
     if compile Refutation.v >/dev/null; then verdict=falsifies refuted=$((refuted + 1)); fi
     tried=$((tried + 1))
     printf '%-4s %s a theorem in the run %s\n' "$id" "$verdict" "$run"
-  done <"$root/tests/proof/refutations.txt"
+  done <"$root/tests/raft/proof/refutations.txt"
   echo "$refuted of $tried planted bugs falsify a theorem"
   [[ $tried -gt 0 && $refuted -eq $tried ]]
 }
@@ -196,12 +196,12 @@ broken_lemma() {
     die 2 "Coq stops before the first lemma: $(<errors)"
 }
 
-# Plants each bug of tests/proof/proof_breakers.txt, and checks the lemmas that the list names for it.
+# Plants each bug of tests/raft/proof/proof_breakers.txt, and checks the lemmas that the list names for it.
 # The same check must first succeed without a bug.
 check_planted() {
   local list id lemmas reason broken breaking=0 unexpected=0
-  list="$(awk -v ids=" $* " '!/^#/ && (ids == "  " || index(ids, " " $1 " "))' "$root/tests/proof/proof_breakers.txt")"
-  [[ $# -eq 0 || $(grep -c . <<<"$list") -eq $# ]] || die 2 "tests/proof/proof_breakers.txt lacks one of $*"
+  list="$(awk -v ids=" $* " '!/^#/ && (ids == "  " || index(ids, " " $1 " "))' "$root/tests/raft/proof/proof_breakers.txt")"
+  [[ $# -eq 0 || $(grep -c . <<<"$list") -eq $# ]] || die 2 "tests/raft/proof/proof_breakers.txt lacks one of $*"
   enter "$work"
   while read -r lemmas; do
     broken="$(broken_lemma "$lemmas")"

@@ -54,7 +54,7 @@ def mutant(name, sources, in_sample = False):
         srcs = patched,
         copts = ["-w"],
         linkopts = ["-Wl,--allow-multiple-definition"],
-        deps = separate + ["//tests/proof:seed_steps_main"],
+        deps = separate + ["//tests/raft/proof:seed_steps_main"],
         tags = ["manual"],
     )
 

@@ -76,7 +76,7 @@ TEST(CheckIncludesTest, AllowsEachRightEdge) {
       {"spec/model.cc", "\"core/types.h\""},     {"spec/properties.cc", "\"core/state.h\""},
       {"traces/record.h", "\"core/state.h\""},   {"runtime/log.cc", "<sys/uio.h>"},
       {"server/member.cc", "\"kvsm/store.h\""},  {"sim/core/node.cc", "\"runtime/driver.h\""},
-      {"sim/check.cc", "\"spec/properties.h\""}, {"tests/paper/figure8_test.cc", "\"sim/run.h\""},
+      {"sim/check.cc", "\"spec/properties.h\""}, {"tests/raft/paper/figure8_test.cc", "\"sim/run.h\""},
       {"cli/fuzz.cc", "\"CLI/CLI.hpp\""},
   };
   for (const auto& [path, include] : edges) {

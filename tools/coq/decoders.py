@@ -1,4 +1,4 @@
-"""Writes OCaml functions that read the core's types, as tests/proof/core_words.h writes them."""
+"""Writes OCaml functions that read the core's types, as tests/raft/proof/core_words.h writes them."""
 from coq.declarations import UNIT, Type, Types
 
 

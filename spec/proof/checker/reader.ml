@@ -1,4 +1,4 @@
-(* Parses the stream of steps that tests/proof/step_writer.cc prints. README.md describes the format. *)
+(* Parses the stream of steps that tests/raft/proof/step_writer.cc prints. README.md describes the format. *)
 open Proved
 
 exception Malformed of string

@@ -2,7 +2,7 @@
 open Proved
 open Reader
 
-(* This is the inner machine of tests/proof/session_steps.cc. *)
+(* This is the inner machine of tests/raft/proof/session_steps.cc. *)
 let rec hash = function
   | [] -> 0
   | c :: older -> ((hash older * 31) + (c.call_index * 7) + (c.call_time * 3) + c.call_command) mod 1_000_000_007

@@ -1,6 +1,6 @@
 (* Runs in which one mistake of the core would falsify a theorem of CoreTheorems.v.
 
-   tests/proof/refutations.txt names such a mistake for each run, so the statements and the host can expose real bugs.
+   tests/raft/proof/refutations.txt names such a mistake for each run, so the statements and the host can expose real bugs.
    *)
 From Lockstep Require Import Schedules.
 Local Open Scope N_scope.

@@ -1,6 +1,6 @@
 (* tester --equal|--host|--probes PROGRAM SOURCE ARGUMENT...
 
-   Starts PROGRAM, which is tests/proof/core_steps, with the remaining arguments, and compares its calls with the
+   Starts PROGRAM, which is tests/raft/proof/core_steps, with the remaining arguments, and compares its calls with the
    extracted core. With --host, each run must also be a run of Host.v. With --probes, it prints the numbers of the
    branches that unmutated calls have taken. The exit status is 1 if a run fails. *)
 let () =

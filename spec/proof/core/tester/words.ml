@@ -1,4 +1,4 @@
-(* Reads the encoding of tests/proof/core_words.h. *)
+(* Reads the encoding of tests/raft/proof/core_words.h. *)
 let source = ref stdin
 let buffer = Bytes.create 65536
 let position = ref 0
