@@ -69,7 +69,7 @@ readme_example_runs() {
 needs_no_rocksdb() { ! pkg_config --libs "$1" | grep rocksdb; }
 programs_run() {
   "$folder/installed/bin/lockstep" fuzz --start-seed=1 --seeds=20 --output="$folder"
-  "$folder/installed/bin/lockstep" check "$root/tests/histories_test/histories/register.edn"
+  "$folder/installed/bin/lockstep" check "$root/spec/linearizability/tests/histories/register.edn"
   "$folder/installed/bin/lockstepd" --version
 }
 # Runs the shell commands $1 on a machine that has only Debian's shared libraries.

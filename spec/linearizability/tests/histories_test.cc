@@ -28,7 +28,7 @@ using linearizability::format::HistoryFile;
 using linearizability::format::ReadOptions;
 using linearizability::format::Source;
 
-constexpr char kOurs[] = "tests/histories_test/histories/";
+constexpr char kOurs[] = "spec/linearizability/tests/histories/";
 constexpr char kOthers[] = "histories";
 constexpr char kIndexOfOthers[] = "tests/others/histories.tsv";
 constexpr size_t kFiles = 137;  // Of others.
