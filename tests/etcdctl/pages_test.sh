@@ -167,7 +167,7 @@ eval "start_alone --data-dir=secure $(commands TLS)"
 ROOT_PASSWORD=first APP_PASSWORD=second page 'Users and roles'
 expect 'the role is confined to its prefix' 'permission denied' etcdctl --user=app:second put greeting hello
 
-# The tests in tests/recording run these two sections.
+# The tests in tests/sim/recording run these two sections.
 printf '%s\n' 'Replay an outage' 'Check client responses' >>"$folder/tested"
 if awk '/^#/ { sub(/^#+ /, ""); title = $0 } /^    / { print title }' "${manual[@]}" | grep -vxFf "$folder/tested"; then
   fail 'no test runs the commands of the sections above'

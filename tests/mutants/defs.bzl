@@ -30,7 +30,7 @@ def mutant(name, sources, in_sample = False):
         tags = ["manual"],
         visibility = [
             "//tests/processes:__pkg__",
-            "//tests/recording:__pkg__",
+            "//tests/sim/recording:__pkg__",
         ],
     )
     packages = {source.partition(":")[0]: None for source in sources}

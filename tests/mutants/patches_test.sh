@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks that each planted bug's patch applies to the current sources and is listed in BUILD.bazel and MATRIX.md, and
-# that the switches of tests/refusals apply.
+# that the switches of tests/sim/refusals apply.
 set -uo pipefail
 cd "$(dirname "$(readlink -f README.md)")" || exit 2
 folder=tests/mutants
@@ -17,6 +17,6 @@ for patch in "$folder"/{patches,unsimulated}/*.patch; do
 done
 copy="$(mktemp -d)"
 trap 'rm -rf "$copy"' EXIT
-tail -n +2 tests/refusals/refusals.tsv | cut -f3 | sort -u | xargs cp --parents -t "$copy"
-tests/refusals/mutate.py --patch "$copy" || status=1
+tail -n +2 tests/sim/refusals/refusals.tsv | cut -f3 | sort -u | xargs cp --parents -t "$copy"
+tests/sim/refusals/mutate.py --patch "$copy" || status=1
 exit $status

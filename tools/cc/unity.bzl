@@ -109,6 +109,6 @@ def unity_build():
         visibility = [
             "//tests/mutants:__pkg__",
             "//tests/processes:__pkg__",
-            "//tests/recording:__pkg__",
+            "//tests/sim/recording:__pkg__",
         ],
     )

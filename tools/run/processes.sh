@@ -20,7 +20,7 @@ memory  | tests/load/memory/bench.py
 log     | //runtime/posix:log_benchmark
 cluster | //tests/processes:cluster_benchmark
 overload | //tests/load/node:overload
-recording | //tests/recording:cost
+recording | //tests/sim/recording:cost
 groups  | //extras/groups/tests:groups_benchmark
 embed   | //tests/kv:embed_benchmark
 objects | //extras/groups/tests/filestore:objects_benchmark
@@ -31,7 +31,7 @@ run_chaos() {
   if [[ ${1:-} == --planted=* ]]; then
     name="${1#*=}_chaos"
     local bugs
-    bugs="$(grep -oE '"[A-Z][0-9]+":' "$root/tests/recording/planted.bzl" | tr -d '":' | xargs)"
+    bugs="$(grep -oE '"[A-Z][0-9]+":' "$root/tests/sim/recording/planted.bzl" | tr -d '":' | xargs)"
     [[ " $bugs " == *" ${name%_chaos} "* ]] || die 2 "--planted must be one of: $bugs"
     install_packages patch
     shift
@@ -92,7 +92,7 @@ run_schedulers() {
   if [[ $* != slurm ]]; then build_binary //server/lockstepd lockstepd; fi
   build_binary //cli:lockstep lockstep
   LOCKSTEPD="$state/lockstepd" LOCKSTEP="$state/lockstep" KUBERNETES_DIR="${KUBERNETES_DIR:-$state/kubernetes}" \
-    exec "$root/tests/schedulers/run.sh" "${checks[@]}"
+    exec "$root/tests/sim/schedulers/run.sh" "${checks[@]}"
 }
 
 run_bench() {

@@ -132,5 +132,5 @@ run_fuzz_bytes() {
 
 run_browser() {
   build_binary //cli:lockstep lockstep
-  exec "$root/tests/browser/browser.sh" "$state/lockstep" "$@"
+  exec "$root/tests/sim/browser/browser.sh" "$state/lockstep" "$@"
 }

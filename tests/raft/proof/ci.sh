@@ -83,8 +83,8 @@ check 'a planted bug falsifies a theorem about the source' ./run prove --refute=
 check 'scenario files and golden traces' expect 0 ' 0 refused, 0 stopped by another check, 10 outside' \
   ./run prove traces/scenarios/*.scenario traces/golden/*.trace
 check 'seeds of the simulator' ./run prove --seeds=100 --start-seed=1
-check 'recordings of a real cluster' ./run prove tests/recording/kept/outages?.recording
-check 'recordings with wrong clocks' ./run prove tests/recording/kept/skewed?.recording
+check 'recordings of a real cluster' ./run prove tests/sim/recording/kept/outages?.recording
+check 'recordings with wrong clocks' ./run prove tests/sim/recording/kept/skewed?.recording
 check 'random logs of sessions' ./run prove --seeds=200 --stack=sessions --start-seed=1
 check 'walks over the specification' ./run prove --seeds=200 --stack=spec --start-seed=1
 check 'planted bugs' ./run prove --planted=C1,C13,D1,D2,D8,E1,M1,Q1,R2,R6,R23,V8
