@@ -29,7 +29,7 @@ def mutant(name, sources, in_sample = False):
         ),
         tags = ["manual"],
         visibility = [
-            "//tests/processes:__pkg__",
+            "//tests/runtime/processes:__pkg__",
             "//tests/sim/recording:__pkg__",
         ],
     )

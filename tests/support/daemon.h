@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/processes/process.h"
+#include "tests/runtime/processes/process.h"
 #include "tests/support/scratch.h"
 
 namespace lockstep::tests {

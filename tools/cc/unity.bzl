@@ -108,7 +108,7 @@ def unity_build():
         tags = ["manual"],
         visibility = [
             "//tests/mutants:__pkg__",
-            "//tests/processes:__pkg__",
+            "//tests/runtime/processes:__pkg__",
             "//tests/sim/recording:__pkg__",
         ],
     )

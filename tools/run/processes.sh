@@ -18,7 +18,7 @@ zookeeper | tests/load/zookeeper/bench.py
 environments | tests/load/environments/bench.py
 memory  | tests/load/memory/bench.py
 log     | //runtime/posix:log_benchmark
-cluster | //tests/processes:cluster_benchmark
+cluster | //tests/runtime/processes:cluster_benchmark
 overload | //tests/load/node:overload
 recording | //tests/sim/recording:cost
 groups  | //extras/groups/tests:groups_benchmark
@@ -36,7 +36,7 @@ run_chaos() {
     install_packages patch
     shift
   fi
-  build_binary "//tests/processes:$name" "$name"
+  build_binary "//tests/runtime/processes:$name" "$name"
   exec "$state/$name" "$@"
 }
 

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/processes/process.h"
+#include "tests/runtime/processes/process.h"
 
 namespace lockstep::tests {
 

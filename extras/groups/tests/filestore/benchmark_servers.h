@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "tests/processes/process.h"
+#include "tests/runtime/processes/process.h"
 
 namespace lockstep::tests {
 
