@@ -14,7 +14,7 @@
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../support/cluster.sh"
-source "$here/../etcdctl/certificates.sh"
+source "$here/../server/etcdctl/certificates.sh"
 
 rounds=2 turns=1 seconds=4 only=put,range,kubernetes,fanout,memory,failover,check million=1000000 large=10000000 beside=etcd generators=go,lean
 engines=memory,disk objects=100000 passes=3 watchers=10000 wants_tls=false

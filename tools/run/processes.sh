@@ -22,7 +22,7 @@ cluster | //tests/runtime/processes:cluster_benchmark
 overload | //tests/load/node:overload
 recording | //tests/sim/recording:cost
 groups  | //extras/groups/tests:groups_benchmark
-embed   | //tests/kv:embed_benchmark
+embed   | //tests/server/kv:embed_benchmark
 objects | //extras/groups/tests/filestore:objects_benchmark
 '
 
@@ -58,10 +58,10 @@ run_zookeeper_clients() {
 }
 
 run_kubernetes() {
-  LOCKSTEPD='' "$root/tests/kubernetes/run.sh" "$@"
+  LOCKSTEPD='' "$root/tests/server/kubernetes/run.sh" "$@"
   install_packages iproute2
   build_binary //server/lockstepd lockstepd
-  LOCKSTEPD="$state/lockstepd" exec "$root/tests/kubernetes/run.sh" "$@"
+  LOCKSTEPD="$state/lockstepd" exec "$root/tests/server/kubernetes/run.sh" "$@"
 }
 
 run_adoption() {
@@ -77,7 +77,7 @@ run_platforms() {
 run_upgrade() {
   install_packages curl etcd-client g++-12
   build_binary //server/lockstepd lockstepd
-  LOCKSTEPD="$state/lockstepd" LOCKSTEP_RELEASES="$state/releases" exec "$root/tests/upgrade/upgrade.sh" "$@"
+  LOCKSTEPD="$state/lockstepd" LOCKSTEP_RELEASES="$state/releases" exec "$root/tests/server/upgrade/upgrade.sh" "$@"
 }
 
 run_schedulers() {

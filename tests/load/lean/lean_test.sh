@@ -9,8 +9,8 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lean="$(readlink -f "$1")"
 server="$(readlink -f "$2")"
 source "$here/../../support/cluster.sh"
-source "$here/../../etcdctl/checks.sh"
-source "$here/../../etcdctl/certificates.sh"
+source "$here/../../server/etcdctl/checks.sh"
+source "$here/../../server/etcdctl/certificates.sh"
 work="$(mktemp -d -p "${TEST_TMPDIR:-/tmp}")"
 trap 'stop_cluster; rm -rf "$work"' EXIT
 export ETCDCTL_API=3
