@@ -34,7 +34,7 @@ verb_help() {
     run_zoo) exec "$root/tests/mutants/zoo.sh" --help ;;
     run_kubernetes) exec "$root/tests/server/kubernetes/run.sh" --help ;;
     run_soak) exec "$root/tests/load/soak.sh" --help ;;
-    run_platforms) exec "$root/tests/platforms/platforms.sh" --help ;;
+    run_platforms) exec "$root/tests/project/platforms/platforms.sh" --help ;;
     run_zookeeper_clients) exec "$root/server/zookeeper/tests/suites.py" --help ;;
   esac
   echo "./run $verb: $(lookup "$verbs" "$verb" 3)"

@@ -66,12 +66,12 @@ run_kubernetes() {
 
 run_adoption() {
   install_packages curl etcd-client iproute2 cmake git make systemd
-  exec "$root/tests/adoption/adoption.sh"
+  exec "$root/tests/project/adoption/adoption.sh"
 }
 
 run_platforms() {
   install_packages
-  exec "$root/tests/platforms/platforms.sh" "$@"
+  exec "$root/tests/project/platforms/platforms.sh" "$@"
 }
 
 run_upgrade() {

@@ -14,7 +14,7 @@ for check in "$@"; do
     logs="$(mktemp -d)"
     chmod 755 "$logs"
     # shellcheck disable=SC2016  # The inner shell expands $0 and $1.
-    TMPDIR="$logs" unshare --mount --pid --fork --kill-child "$here/../../adoption/throwaway.sh" "$logs" sh -ec '
+    TMPDIR="$logs" unshare --mount --pid --fork --kill-child "$here/../../project/adoption/throwaway.sh" "$logs" sh -ec '
       "$1" slurm-wlm munge >/dev/null
       command -v slurmctld >/dev/null && exec "$0" slurm' "$here/run.sh" "$here/../../../tools/apt_install.sh"
     rm -r "$logs"

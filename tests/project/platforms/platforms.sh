@@ -4,14 +4,14 @@
 #   ./run platforms [CHECK...]
 # shellcheck disable=SC2317  # The loop at the end calls the checks by their names.
 set -euo pipefail
-cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
+cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.."
 root="$PWD"
 # The directory is outside the repository, where Bazel does not take the checks' BUILD files for its own.
 work="$HOME/.cache/lockstep-platforms"
 checks=(cmake harness module no_dpkg static arm_crc clang aarch64 newest debian13)
 
-# shellcheck source=tests/platforms/toolchains.sh
-source tests/platforms/toolchains.sh
+# shellcheck source=tests/project/platforms/toolchains.sh
+source tests/project/platforms/toolchains.sh
 
 install_debian() {
   dpkg-query -s "$@" >/dev/null 2>&1 && return
@@ -130,9 +130,9 @@ check_static() {
   mkdir oci
   tar -xf "$packages"/*.oci.tar -C oci
   umoci unpack --image "oci:$(umoci list --layout oci)" bundle
-  unshare --mount --net --pid --fork --kill-child "$root/tests/platforms/static_daemon.sh" "$PWD/bundle/rootfs"
+  unshare --mount --net --pid --fork --kill-child "$root/tests/project/platforms/static_daemon.sh" "$PWD/bundle/rootfs"
 
-  unshare --mount --net "$root/tests/platforms/static_names.sh" "$PWD/bundle/rootfs"
+  unshare --mount --net "$root/tests/project/platforms/static_names.sh" "$PWD/bundle/rootfs"
 
   tar -xzf "$packages"/*.tar.gz
   expect_same_runs lockstep-*/bin/lockstep
@@ -141,7 +141,7 @@ check_static() {
 check_arm_crc() {
   install_debian g++-aarch64-linux-gnu qemu-user
   aarch64-linux-gnu-g++ -std=c++20 -O2 -Wall -Wextra -Werror -static -I "$root" -o crc32c \
-    "$root"/runtime/crc32c_{arm,portable}.cc "$root/tests/platforms/crc32c_check.cc"
+    "$root"/runtime/crc32c_{arm,portable}.cc "$root/tests/project/platforms/crc32c_check.cc"
   qemu-aarch64 -d in_asm -D executed ./crc32c
   # The log of executed code shows the opcode of crc32cx.
   grep -E 'crc32cx|\b9a[cd].5[c-f]..\b' executed

@@ -2,8 +2,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/tidy/rules.h"
-#include "tests/tidy/source_tree.h"
+#include "tests/project/tidy/rules.h"
+#include "tests/project/tidy/source_tree.h"
 
 namespace lockstep::tidy {
 namespace {
@@ -20,7 +20,7 @@ product | store | server/sim/member/
 optional | groups | extras/groups/sim/ include/lockstep/groups.h
 )";
   Violations violations;
-  CheckParts({MakeSourceFile("tests/tidy/parts.txt", table), MakeSourceFile("server/sim/member/a.h", ""),
+  CheckParts({MakeSourceFile("tests/project/tidy/parts.txt", table), MakeSourceFile("server/sim/member/a.h", ""),
               MakeSourceFile("extras/groups/sim/a.h", ""), MakeSourceFile("include/lockstep/groups.h", ""),
               MakeSourceFile(path, "#include \"" + header + "\"\n")},
              violations);
@@ -46,7 +46,7 @@ TEST(CheckPartsTest, AnExceptionMustBeNeeded) {
   const std::string row = "except | groups | server/sim/member/b.cc";
   EXPECT_THAT(CheckPlantedInclude("server/sim/member/b.cc", "extras/groups/sim/a.h", row), IsEmpty());
   EXPECT_THAT(CheckPlantedInclude("server/sim/member/b.cc", "server/sim/member/a.h", row),
-              ElementsAre(StartsWith("tests/tidy/parts.txt:1: server/sim/member/b.cc needs no exception")));
+              ElementsAre(StartsWith("tests/project/tidy/parts.txt:1: server/sim/member/b.cc needs no exception")));
 }
 
 TEST(CheckPartsTest, TheCentreGetsNoException) {
@@ -60,12 +60,12 @@ TEST(CheckPartsTest, EveryFileHasAPart) {
 
 TEST(CheckPartsTest, RefusesAWrongOrMissingTable) {
   for (const std::string row : {"centre | sim/b", "center | b | sim/b", "tool | b | gone/", "tool | b | sim/"}) {
-    EXPECT_THAT(CheckPlantedInclude("sim/b.cc", "sim/a.h", row), ElementsAre(StartsWith("tests/tidy/parts.txt:")))
+    EXPECT_THAT(CheckPlantedInclude("sim/b.cc", "sim/a.h", row), ElementsAre(StartsWith("tests/project/tidy/parts.txt:")))
         << row;
   }
   Violations violations;
   CheckParts({}, violations);
-  EXPECT_THAT(violations, ElementsAre(StartsWith("tests/tidy/parts.txt:1: the file is missing")));
+  EXPECT_THAT(violations, ElementsAre(StartsWith("tests/project/tidy/parts.txt:1: the file is missing")));
 }
 
 }  // namespace

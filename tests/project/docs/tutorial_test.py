@@ -20,7 +20,7 @@ import servers  # noqa: E402
 
 def in_runfiles(path):
     """Returns the file that stands for `path` of the clone. This package builds the reader's own files."""
-    return RUNFILES / path.replace("tutorial/", "tests/docs/")
+    return RUNFILES / path.replace("tutorial/", "tests/project/docs/")
 
 
 class TutorialTest(unittest.TestCase):

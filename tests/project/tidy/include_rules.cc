@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "tests/tidy/rules.h"
+#include "tests/project/tidy/rules.h"
 
 namespace lockstep::tidy {
 namespace {
@@ -156,7 +156,7 @@ std::optional<std::string> Refusal(const SourceFile& file, const Include& includ
   if (is_test && HasPrefixIn(include.path, kTestLibraries)) return std::nullopt;
   if (include.is_angled && rule.system) return std::nullopt;
   return absl::StrCat("files of ", std::string(rule.files), " may not include ", std::string(include.path),
-                      "; the table of allowed libraries is in tests/tidy/include_rules.cc");
+                      "; the table of allowed libraries is in tests/project/tidy/include_rules.cc");
 }
 
 struct PurityRule {
@@ -219,7 +219,7 @@ void CheckIncludes(const SourceTree& tree, Violations& violations) {
     if (!IsCpp(file.path)) continue;
     if (rule == IncludeRules().end()) {
       violations.push_back(absl::StrCat(
-          file.path, ":1: C++ in a folder without an include rule; add one to tests/tidy/include_rules.cc"));
+          file.path, ":1: C++ in a folder without an include rule; add one to tests/project/tidy/include_rules.cc"));
       continue;
     }
     for (size_t i = 0; i < file.code.size(); ++i) {

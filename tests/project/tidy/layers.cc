@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "tests/tidy/rules.h"
+#include "tests/project/tidy/rules.h"
 
 namespace lockstep::tidy {
 namespace {
@@ -85,7 +85,7 @@ void CheckLayers(const SourceTree& tree, Violations& violations) {
     if (IsTest(file.path) || file.path.find("/testing/") != std::string::npos) continue;
     const std::optional<size_t> layer = FindLayer(file.path);
     if (!layer.has_value()) {
-      violations.push_back(absl::StrCat(file.path, ":1: the folder has no layer; add it to tests/tidy/layers.cc"));
+      violations.push_back(absl::StrCat(file.path, ":1: the folder has no layer; add it to tests/project/tidy/layers.cc"));
       continue;
     }
     for (size_t i = 0; i < file.code.size(); ++i) {
@@ -95,7 +95,7 @@ void CheckLayers(const SourceTree& tree, Violations& violations) {
       included = included.substr(0, included.find('"'));
       if (!IsLayered(included) || FindLayer(included).value_or(kLayers.size()) <= *layer) continue;
       violations.push_back(absl::StrCat(file.path, ":", i + 1, ": ", std::string(included),
-                                        " is not in a lower layer; the order is in tests/tidy/layers.cc"));
+                                        " is not in a lower layer; the order is in tests/project/tidy/layers.cc"));
     }
   }
 }

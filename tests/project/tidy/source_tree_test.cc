@@ -1,4 +1,4 @@
-#include "tests/tidy/source_tree.h"
+#include "tests/project/tidy/source_tree.h"
 
 #include <cstdlib>
 #include <filesystem>

@@ -4,8 +4,8 @@
 // violation in a tree it made up. Leaves out what is not ours or not source: hidden
 // directories other than .ci, Bazel's output links, and files with other extensions.
 
-#ifndef LOCKSTEP_TESTS_TIDY_SOURCE_TREE_H_
-#define LOCKSTEP_TESTS_TIDY_SOURCE_TREE_H_
+#ifndef LOCKSTEP_TESTS_PROJECT_TIDY_SOURCE_TREE_H_
+#define LOCKSTEP_TESTS_PROJECT_TIDY_SOURCE_TREE_H_
 
 #include <filesystem>
 #include <string>
@@ -43,4 +43,4 @@ std::string_view TopFolder(std::string_view path);
 
 }  // namespace lockstep::tidy
 
-#endif  // LOCKSTEP_TESTS_TIDY_SOURCE_TREE_H_
+#endif  // LOCKSTEP_TESTS_PROJECT_TIDY_SOURCE_TREE_H_

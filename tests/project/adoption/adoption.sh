@@ -2,9 +2,9 @@
 # Builds programs against Lockstep as its users do: see tests/README.md. The last line is `N passed, N failed`.
 # shellcheck disable=SC2317  # `check` calls functions by their names.
 set -euo pipefail
-cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
+cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.."
 root="$PWD"
-here="$root/tests/adoption"
+here="$root/tests/project/adoption"
 [[ $EUID -eq 0 ]] || { echo 'adoption: this needs root, for a copy of the machine that is thrown away' >&2; exit 2; }
 
 folder="$(mktemp -d)"

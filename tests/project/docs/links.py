@@ -13,7 +13,7 @@ INDEX = "docs/README.md"
 # Files with these suffixes can refer to a documentation page in a comment, a help text or a message.
 SOURCE_SUFFIXES = {".h", ".cc", ".proto", ".sh", ".py", ".bzl", ".bazel", ".tla", ".v", ".ml", ".go", ".service"}
 # These tests build temporary source trees, so the Markdown files that they name do not exist in the project.
-TESTS_WITH_FAKE_TREES = {"tests/docs/links_test.py", "tests/tidy/source_tree_test.cc"}
+TESTS_WITH_FAKE_TREES = {"tests/project/docs/links_test.py", "tests/project/tidy/source_tree_test.cc"}
 # A path that contains one of these words is a pattern, not the name of a file.
 PLACEHOLDER = re.compile(r"NAME|\bID\b|\bFILE\b")
 # A table cell of the manual holds one fact, in at most this many words.

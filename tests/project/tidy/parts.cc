@@ -9,12 +9,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "tests/tidy/rules.h"
+#include "tests/project/tidy/rules.h"
 
 namespace lockstep::tidy {
 namespace {
 
-constexpr const char* kPartsPath = "tests/tidy/parts.txt";
+constexpr const char* kPartsPath = "tests/project/tidy/parts.txt";
 constexpr auto kRowKinds =
     std::to_array<std::string_view>({"centre", "product", "tool", "optional", "support", "except"});
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "tests/tidy/rules.h"
+#include "tests/project/tidy/rules.h"
 
 namespace lockstep::tidy {
 namespace {

@@ -2,8 +2,8 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "tests/tidy/rules.h"
-#include "tests/tidy/source_tree.h"
+#include "tests/project/tidy/rules.h"
+#include "tests/project/tidy/source_tree.h"
 
 namespace lockstep::tidy {
 namespace {
@@ -35,7 +35,7 @@ TEST(TidyTest, AnOptionalPartInTheCentreIsAViolation) {
 TEST(TidyTest, TheTreeReadIsTheWholeTree) {
   const auto tree = ReadSourceTree(ProjectRoot());
   ASSERT_TRUE(tree.ok()) << tree.status();
-  for (const std::string_view path : {"WORKSPACE", "run", "cli/main.cc", "tests/tidy/tidy_test.cc"}) {
+  for (const std::string_view path : {"WORKSPACE", "run", "cli/main.cc", "tests/project/tidy/tidy_test.cc"}) {
     EXPECT_EQ(1,
               std::count_if(tree->begin(), tree->end(), [path](const SourceFile& file) { return file.path == path; }))
         << path;

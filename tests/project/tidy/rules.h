@@ -5,13 +5,13 @@
 // (who may include whom), the purity of what must be deterministic, and the shape of
 // the tree. What clang-format or a warning can say is left to them.
 
-#ifndef LOCKSTEP_TESTS_TIDY_RULES_H_
-#define LOCKSTEP_TESTS_TIDY_RULES_H_
+#ifndef LOCKSTEP_TESTS_PROJECT_TIDY_RULES_H_
+#define LOCKSTEP_TESTS_PROJECT_TIDY_RULES_H_
 
 #include <string>
 #include <vector>
 
-#include "tests/tidy/source_tree.h"
+#include "tests/project/tidy/source_tree.h"
 
 namespace lockstep::tidy {
 
@@ -25,7 +25,7 @@ void CheckIncludes(const SourceTree& tree, Violations& violations);
 // The folders of runtime/ and server/ form a stack of layers, and each includes only layers below it. Tests are exempt.
 void CheckLayers(const SourceTree& tree, Violations& violations);
 
-// Every C++ file has a part in tests/tidy/parts.txt. The centre and the product include no header of an optional part,
+// Every C++ file has a part in tests/project/tidy/parts.txt. The centre and the product include no header of an optional part,
 // except where that table allows it. Tests are exempt.
 void CheckParts(const SourceTree& tree, Violations& violations);
 
@@ -57,4 +57,4 @@ Violations CheckAll(const SourceTree& tree);
 
 }  // namespace lockstep::tidy
 
-#endif  // LOCKSTEP_TESTS_TIDY_RULES_H_
+#endif  // LOCKSTEP_TESTS_PROJECT_TIDY_RULES_H_

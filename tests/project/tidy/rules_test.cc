@@ -1,4 +1,4 @@
-#include "tests/tidy/rules.h"
+#include "tests/project/tidy/rules.h"
 
 #include <initializer_list>
 #include <string>
@@ -6,7 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/tidy/source_tree.h"
+#include "tests/project/tidy/source_tree.h"
 
 namespace lockstep::tidy {
 namespace {
