@@ -40,13 +40,13 @@ build() {
 # $1: a folder of inputs; $2: the target.
 pack() { (cd "$1" && python3 -m zipfile -c "$OUT/$2_seed_corpus.zip" ./*); }
 
-(cd "$root" && bazel build //tests/seeds:byte_seeds >&2)
+(cd "$root" && bazel build //tests/fuzzers/seeds:byte_seeds >&2)
 for row in codec:runtime/codec log:runtime/storage/wal snapshot:runtime/storage/snapshots; do
   kind="${row%%:*}"
   target="${kind}_fuzzer"
   cp -f "$(build "//${row#*:}:$target" fuzzer)" "$OUT/$target"
   cp -f "$root/${row#*:}/$kind.dict" "$OUT/$target.dict"
-  "$root/bazel-bin/tests/seeds/byte_seeds" "$kind" "$work/$kind"
+  "$root/bazel-bin/tests/fuzzers/seeds/byte_seeds" "$kind" "$work/$kind"
   pack "$work/$kind" "$target"
 done
 for kind in gateway jwt client bbolt etcd_wal shared_log zookeeper_files; do

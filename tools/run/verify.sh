@@ -121,7 +121,7 @@ run_fuzz_bytes() {
     build_binary "//tests/fuzzers:${kind}_seeds" "${kind}_seeds"
     "$state/${kind}_seeds" "$folder/seeds"
   else
-    build_binary //tests/seeds:byte_seeds byte_seeds
+    build_binary //tests/fuzzers/seeds:byte_seeds byte_seeds
     "$state/byte_seeds" "$kind" "$folder/seeds"
   fi
   local source="$root/${label#//}"

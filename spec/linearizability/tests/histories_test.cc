@@ -14,7 +14,7 @@
 #include "spec/linearizability/format/read.h"
 #include "spec/linearizability/format/write.h"
 #include "spec/linearizability/report/certificate_file.h"
-#include "tests/others/others_data.h"
+#include "tests/support/others/others_data.h"
 
 namespace lockstep {
 namespace {
@@ -30,7 +30,7 @@ using linearizability::format::Source;
 
 constexpr char kOurs[] = "spec/linearizability/tests/histories/";
 constexpr char kOthers[] = "histories";
-constexpr char kIndexOfOthers[] = "tests/others/histories.tsv";
+constexpr char kIndexOfOthers[] = "tests/support/others/histories.tsv";
 constexpr size_t kFiles = 137;  // Of others.
 
 // One line of an index.tsv.

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/others/others_data.h"
 #include "tests/raft/ccf/plans.h"
+#include "tests/support/others/others_data.h"
 
 namespace lockstep::ccf {
 

@@ -11,8 +11,8 @@
 #include "core/configuration.h"
 #include "core/progress.h"
 #include "core/state.h"
-#include "tests/others/others_data.h"
 #include "tests/raft/datadriven/reader.h"
+#include "tests/support/others/others_data.h"
 
 namespace lockstep {
 namespace {

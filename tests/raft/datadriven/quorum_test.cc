@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "core/node_set.h"
-#include "tests/others/others_data.h"
 #include "tests/raft/datadriven/reader.h"
+#include "tests/support/others/others_data.h"
 
 namespace lockstep {
 namespace {

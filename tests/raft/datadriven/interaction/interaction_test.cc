@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "tests/others/others_data.h"
 #include "tests/raft/datadriven/interaction/plans.h"
 #include "tests/raft/datadriven/interaction/player.h"
+#include "tests/support/others/others_data.h"
 
 namespace lockstep::datadriven {
 

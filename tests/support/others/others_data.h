@@ -1,6 +1,6 @@
 // These functions locate third-party test inputs. See README.md.
-#ifndef LOCKSTEP_TESTS_OTHERS_OTHERS_DATA_H_
-#define LOCKSTEP_TESTS_OTHERS_OTHERS_DATA_H_
+#ifndef LOCKSTEP_TESTS_SUPPORT_OTHERS_OTHERS_DATA_H_
+#define LOCKSTEP_TESTS_SUPPORT_OTHERS_OTHERS_DATA_H_
 
 #include <filesystem>
 #include <string>
@@ -14,8 +14,8 @@ inline std::string FolderOf(const std::string& set) { return "../others_data/" +
 inline bool IsHere(const std::string& set) { return std::filesystem::exists(FolderOf(set)); }
 
 // A test prints this message when it is skipped because its data set is missing.
-inline constexpr char kNotHere[] = "a third-party test input is missing; tests/others/README.md says how to obtain it";
+inline constexpr char kNotHere[] = "a third-party test input is missing; tests/support/others/README.md says how to obtain it";
 
 }  // namespace lockstep::others
 
-#endif  // LOCKSTEP_TESTS_OTHERS_OTHERS_DATA_H_
+#endif  // LOCKSTEP_TESTS_SUPPORT_OTHERS_OTHERS_DATA_H_
