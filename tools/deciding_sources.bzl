@@ -10,8 +10,4 @@ def deciding_sources(subdirectories = []):
             exclude = [prefix + name for prefix in prefixes for name in ["*_test.cc", "*_fuzzer.cc", "*_benchmark.cc"]],
             allow_empty = True,
         ),
-        visibility = [
-            "//runtime/recording:__pkg__",
-            "//cli/stacks:__pkg__",
-        ],
     )

@@ -28,10 +28,6 @@ def mutant(name, sources, in_sample = False):
             ],
         ),
         tags = ["manual"],
-        visibility = [
-            "//tests/runtime/processes:__pkg__",
-            "//tests/sim/recording:__pkg__",
-        ],
     )
     packages = {source.partition(":")[0]: None for source in sources}
     separate = [package + ":separate_objects" for package in packages]
@@ -66,9 +62,6 @@ def mutant(name, sources, in_sample = False):
         linkopts = ["-Wl,--allow-multiple-definition"],
         deps = separate + ["//examples/adapters:core_adapter_main"],
         tags = ["manual"],
-        visibility = [
-            "//extras/adapters/tests:__pkg__",
-        ],
     )
     native.sh_test(
         name = name + "_test",

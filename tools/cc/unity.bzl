@@ -72,6 +72,21 @@ def unity_test(name, srcs, deps, **arguments):
         **with_seed(deps, arguments)
     )
 
+def other_files(pattern):
+    """Returns the files that match `pattern` and that no earlier rule of the package names.
+
+    A package with several libraries declares its main one last, and gives it these. Tests and programs for
+    benchmarks and fuzzing are left out, unless `pattern` asks for tests.
+    """
+    named = {}
+    for rule in native.existing_rules().values():
+        for attribute in ["srcs", "hdrs", "textual_hdrs"]:
+            # A select() is not a sequence.
+            if type(rule.get(attribute)) in ["list", "tuple"]:
+                named.update({label: None for label in rule[attribute]})
+    exclude = [] if pattern.endswith("_test.cc") else ["**/*_test.cc", "**/*_benchmark.cc", "**/*_fuzzer.cc"]
+    return [file for file in native.glob([pattern], exclude = exclude, allow_empty = True) if ":" + file not in named]
+
 def _union(rules, attribute):
     return {value: None for rule in rules for value in rule.get(attribute, [])}.keys()
 
@@ -89,11 +104,27 @@ def _build_tests(name, tests):
     for test in tests:
         native.alias(name = test["name"][:-len(".deps")] + ".program", testonly = True, actual = name)
 
-def unity_build():
-    """Completes the unity_library and unity_test targets that the package has declared. Call it last."""
-    rules = native.existing_rules().values()
-    libraries = [rule for rule in rules if _LIBRARY_TAG in rule.get("tags", [])]
-    tests = [rule for rule in rules if _TEST_TAG in rule.get("tags", [])]
+def _name_of(rule):
+    return rule["name"]
+
+def _tagged(tag):
+    return [rule for rule in native.existing_rules().values() if tag in rule.get("tags", [])]
+
+def unity_build(test_deps = []):
+    """Completes the package's unity targets, and declares a small test for each other NAME_test.cc. Call it last.
+
+    Args:
+      test_deps: What those tests need besides GoogleTest. By default, they depend on the package's unity libraries.
+    """
+    libraries = _tagged(_LIBRARY_TAG)
+    for source in other_files("*_test.cc"):
+        unity_test(
+            name = source[:-len(".cc")],
+            size = "small",
+            srcs = [source],
+            deps = test_deps or [library["name"] for library in libraries],
+        )
+    tests = sorted(_tagged(_TEST_TAG), key = _name_of)
     count = _part_count(tests)
     for i in range(count):
         _build_tests("tests%d" % i, tests[i * len(tests) // count:(i + 1) * len(tests) // count])
@@ -106,9 +137,4 @@ def unity_build():
         deps = [library["name"] for library in shipped],
         alwayslink = True,
         tags = ["manual"],
-        visibility = [
-            "//tests/mutants:__pkg__",
-            "//tests/runtime/processes:__pkg__",
-            "//tests/sim/recording:__pkg__",
-        ],
     )

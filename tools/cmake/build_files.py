@@ -9,7 +9,7 @@ from typing import Any
 RULES = ("alias", "cc_binary", "cc_library", "cc_proto_library", "component", "filegroup", "genrule", "proto_library",
          "unity_library")
 # These functions declare nothing that CMake needs. Any unlisted function is an error, so none is skipped by mistake.
-IGNORED = ("cc_test", "config_setting", "exports_files", "load", "package", "package_group", "precompiled_header",
+IGNORED = ("cc_test", "config_setting", "exports_files", "load", "package", "precompiled_header",
            "sh_binary", "sh_test", "test_suite", "unity_build", "unity_test")
 # The select() conditions with these names depend on the CPU architecture. Every other condition is treated as false.
 PROCESSORS = ("x86_64", "aarch64")
@@ -59,6 +59,8 @@ class BuildFiles:
     def __init__(self, root: pathlib.Path) -> None:
         self.root = root
         self.packages: dict[str, dict[str, Rule]] = {}
+        # The build must be configured again when the files that match one of these change.
+        self.patterns: set[str] = set()
 
     def package(self, path: str) -> dict[str, Rule]:
         """Returns the rules of a package by their names."""
@@ -77,10 +79,17 @@ class BuildFiles:
         directory = self.root / path
 
         def glob(include: Sequence[str], exclude: Sequence[str] = (), allow_empty: bool = True) -> list[str]:
+            self.patterns.update(str(pathlib.Path(path, pattern)) for pattern in include)
+
             def matches(patterns: Sequence[str]) -> set[str]:
                 return {str(file.relative_to(directory)) for pattern in patterns for file in directory.glob(pattern)}
 
             return sorted(matches(include) - matches(exclude))
+
+        def other_files(pattern: str) -> list[str]:
+            named = {file for rule in package.values() for file in rule.values("srcs") + rule.values("hdrs")}
+            return [file for file in glob([pattern], ["**/*_test.cc", "**/*_benchmark.cc", "**/*_fuzzer.cc"])
+                    if file not in named]
 
         def rule(kind: str) -> Callable[..., None]:
             def declare(name: str, **attributes: Any) -> None:
@@ -90,7 +99,7 @@ class BuildFiles:
 
         names: dict[str, Any] = {kind: rule(kind) for kind in RULES}
         names |= dict.fromkeys(IGNORED, lambda *arguments, **attributes: None)
-        names |= {"glob": glob, "select": select}
+        names |= {"glob": glob, "other_files": other_files, "select": select}
         macros = {"native": type("Native", (), {"filegroup": staticmethod(names["filegroup"]), "glob": glob})}
         exec((self.root / "tools/deciding_sources.bzl").read_text(), macros)
         names["deciding_sources"] = macros["deciding_sources"]

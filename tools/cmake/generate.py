@@ -151,8 +151,9 @@ class Generator:
         for rule in roots + [self.build_files.find(label, "") for label in PROGRAMS]:
             assert rule is not None
             self.translate(rule)
-        packages = {"DIRECTORIES": [f"./{package}" for package in sorted(self.build_files.packages)]}
-        return command("lockstep_watch", "", packages) + "".join(self.commands)
+        watched = {"DIRECTORIES": [f"./{package}" for package in sorted(self.build_files.packages)],
+                   "PATTERNS": sorted(self.build_files.patterns)}
+        return command("lockstep_watch", "", watched) + "".join(self.commands)
 
 
 if __name__ == "__main__":

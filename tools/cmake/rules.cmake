@@ -3,14 +3,15 @@
 
 set(lockstep_generated_dir "${PROJECT_BINARY_DIR}/generated")
 
-# Makes the build configure again if the BUILD.bazel of one of the DIRECTORIES changes, or its set of sources.
+# Makes the build configure again if the BUILD.bazel of one of the DIRECTORIES changes, or the set of files that match
+# the PATTERNS.
 function(lockstep_watch)
-  cmake_parse_arguments(PARSE_ARGV 0 arg "" "" DIRECTORIES)
+  cmake_parse_arguments(PARSE_ARGV 0 arg "" "" "DIRECTORIES;PATTERNS")
   foreach(directory IN LISTS arg_DIRECTORIES)
     cmake_path(ABSOLUTE_PATH directory BASE_DIRECTORY "${PROJECT_SOURCE_DIR}" NORMALIZE)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${directory}/BUILD.bazel")
-    file(GLOB sources CONFIGURE_DEPENDS "${directory}/*.cc")
   endforeach()
+  file(GLOB sources CONFIGURE_DEPENDS ${arg_PATTERNS})
 endfunction()
 
 # Sets `links` to the items for target_link_libraries, and `missing` to the libraries that are not installed. It records
