@@ -35,7 +35,7 @@
 namespace lockstep::cli {
 namespace {
 
-using runtime::RecordingFile;
+using server::RecordingFile;
 
 constexpr int64_t kHttpTimeoutMicros = 10'000'000;
 
@@ -50,11 +50,11 @@ RecordingSource DirectorySource(const std::string& path) {
   for (const char* below : {"/recording", "/member/recording"}) {
     if (std::filesystem::is_directory(path + below)) directory = path + below;
   }
-  return {[directory] { return runtime::ListRecording(directory); },
+  return {[directory] { return server::ListRecording(directory); },
           [directory](const std::string& name, uint64_t from) -> absl::StatusOr<std::string> {
             std::ifstream file(directory + "/" + name, std::ios::binary);
             if (!file) return absl::UnavailableError(absl::StrCat("cannot read ", directory, "/", name));
-            std::string bytes(runtime::kRecordingPieceBytes, '\0');
+            std::string bytes(server::kRecordingPieceBytes, '\0');
             file.seekg(static_cast<std::streamoff>(from));
             file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
             bytes.resize(static_cast<size_t>(std::max<std::streamsize>(0, file.gcount())));
@@ -66,7 +66,7 @@ absl::StatusOr<std::string> Get(const std::string& address, const std::string& p
   runtime::EventLoop loop;
   runtime::TcpNetwork network(loop, nullptr);
   absl::StatusOr<std::string> page = absl::UnavailableError("no response");
-  const runtime::HttpGet get(loop, network, address, path, kHttpTimeoutMicros, [&](absl::StatusOr<std::string> body) {
+  const server::HttpGet get(loop, network, address, path, kHttpTimeoutMicros, [&](absl::StatusOr<std::string> body) {
     page = std::move(body);
     loop.Stop();
   });
@@ -78,12 +78,12 @@ RecordingSource UrlSource(const std::string& url) {
   std::string address = url.substr(url.find("//") + 2);
   address.resize(std::min(address.size(), address.find('/')));
   return {[address]() -> absl::StatusOr<std::vector<RecordingFile>> {
-            const auto page = Get(address, runtime::kRecordingPath);
+            const auto page = Get(address, server::kRecordingPath);
             if (!page.ok()) return page.status();
-            return runtime::ParseRecordingList(*page);
+            return server::ParseRecordingList(*page);
           },
           [address](const std::string& name, uint64_t from) {
-            return Get(address, absl::StrCat(runtime::kRecordingPath, "/", name, "?from=", from));
+            return Get(address, absl::StrCat(server::kRecordingPath, "/", name, "?from=", from));
           }};
 }
 

@@ -36,7 +36,7 @@ class KeyNames {
 
  private:
   void Read(uint64_t cluster) {
-    const runtime::SaltedHash hash(runtime::AnswersSalt(cluster, options_.salt));
+    const server::SaltedHash hash(server::AnswersSalt(cluster, options_.salt));
     std::ifstream file(options_.keys_file);
     for (std::string key; std::getline(file, key);) names_[hash.OfKey(key)] = key;
   }

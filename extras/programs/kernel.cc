@@ -89,9 +89,9 @@ absl::Status Kernel::RefuseFeature(std::string_view feature, std::string_view re
 
 uint64_t Kernel::DrawEntropy() { return actor().process == nullptr ? Random(UINT64_MAX) : actor().process->Draw(); }
 
-void Kernel::AdaptSettings(const std::string& data_dir, runtime::Settings& settings) {
+void Kernel::AdaptSettings(const std::string& data_dir, server::Settings& settings) {
   settings.data_dir = (std::filesystem::path("/") / data_dir / "store").lexically_normal().relative_path();
-  const runtime::Settings defaults;
+  const server::Settings defaults;
   settings.memory_bytes = defaults.memory_bytes;
   settings.read_memory_bytes = nullptr;
   settings.client_connections_max = defaults.client_connections_max;
@@ -103,7 +103,7 @@ void Kernel::AdaptSettings(const std::string& data_dir, runtime::Settings& setti
   settings.snapshot_entries = world_.scenario.options.snapshot_interval_entries;
 }
 
-runtime::MemberEnvironment& Kernel::PrepareMember() {
+server::MemberEnvironment& Kernel::PrepareMember() {
   member::Process& process = *actor().process;
   process.BeginStartup();
   process.DrawStartupFaults(/*rewrites_directory=*/false);

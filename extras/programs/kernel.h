@@ -79,8 +79,8 @@ class Kernel final : public FiberThreads {
   absl::Status RefuseFeature(std::string_view feature, std::string_view remedy) override;
   uint64_t DrawEntropy() override;
   std::any& ThreadSlot(const void* key) override { return thread_slots_[{CurrentId(), key}]; }
-  void AdaptSettings(const std::string& data_dir, runtime::Settings& settings) override;
-  runtime::MemberEnvironment& PrepareMember() override;
+  void AdaptSettings(const std::string& data_dir, server::Settings& settings) override;
+  server::MemberEnvironment& PrepareMember() override;
   std::map<std::string, std::string>& backups() override { return backups_; }
   uint64_t ProcessId() const override {
     return run_number_ << 32 | (actor().process == nullptr ? 0 : actor().process->id());

@@ -40,7 +40,7 @@ Operator::Operator(member::Context& context, Kernel& kernel, std::deque<Member>&
 
 int Operator::RunMember(Member& member) {
   kv::ServerOptions options = member.options;
-  options.configure = [this, &member, is_old = member.is_old_release](runtime::Settings& settings) {
+  options.configure = [this, &member, is_old = member.is_old_release](server::Settings& settings) {
     // This is the cluster version of the first release that had kv::Server.
     if (is_old) settings.cluster_version_max = kvsm::kClusterVersionZnodes;
     if (mandate_ == Mandate::kDisasters && settings.data_dir != member.options.data_dir) {
@@ -151,7 +151,7 @@ void Operator::DamageFile(Fault fault, Member& target) {
     const Damage damage =
         fault == Fault::kTruncatedFile ? Damage::Truncate(context_, file, disk) : Damage(fault, file, disk, copy);
     kernel_.lanes().Log(host_->lane(), "damages " + target.options.name + ": " + damage.description());
-    for (auto& [cluster, checks] : context_.checks) checks.monitor.DiskLost(world_.step, runtime::NodeOf(target.id));
+    for (auto& [cluster, checks] : context_.checks) checks.monitor.DiskLost(world_.step, server::NodeOf(target.id));
   });
 }
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 bool AcceptedRequests::Accept(const PeerCalls::Source& source) {
   Origin& origin = OriginOf(source);
@@ -38,4 +38,4 @@ AcceptedRequests::Origin& AcceptedRequests::OriginOf(const PeerCalls::Source& so
   return origin;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

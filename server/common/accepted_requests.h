@@ -12,7 +12,7 @@
 #include "core/types.h"
 #include "server/common/peer_calls.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Accept and Withdraw require that this node leads in `source.term`.
 class AcceptedRequests {
@@ -42,6 +42,6 @@ class AcceptedRequests {
   std::map<std::pair<NodeId, uint64_t>, Origin> origins_;  // The key is a node and its start.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_ACCEPTED_REQUESTS_H_

@@ -9,7 +9,7 @@
 #include "runtime/driver/consensus.h"
 #include "server/common/patience.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ApplyStall {
  public:
@@ -22,9 +22,9 @@ class ApplyStall {
 
   // Call this from a timer that was set for `interval_micros`. Counting intervals keeps a pause of the whole process
   // from passing for a stall. `slices` rises while the state machine works through a long command.
-  void Poll(const Consensus& node, int64_t interval_micros, uint64_t slices) {
+  void Poll(const runtime::Consensus& node, int64_t interval_micros, uint64_t slices) {
     const State& state = node.state();
-    const Headway headway = node.headway();
+    const runtime::Headway headway = node.headway();
     const std::pair position(headway.applied_index, slices);
     const bool has_moved = std::exchange(position_, position) != position;
     idle_micros_ = has_moved ? 0 : std::min(idle_micros_ + interval_micros, headway.apply_delay_micros);
@@ -45,6 +45,6 @@ class ApplyStall {
   bool is_stalled_ = false;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_APPLY_STALL_H_

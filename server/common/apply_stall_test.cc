@@ -6,13 +6,13 @@
 
 #include "core/start.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kPatienceMicros = 1000;
 
 // BusyFollower has a page of committed entries, of which the core's state shows none as applied.
-class BusyFollower final : public Consensus {
+class BusyFollower final : public runtime::Consensus {
  public:
   BusyFollower() {
     state_.id = {1};
@@ -28,17 +28,23 @@ class BusyFollower final : public Consensus {
   }
 
  private:
-  absl::StatusOr<RequestId> Propose(SharedBytes, AnswerDone) override { return absl::UnimplementedError(""); }
-  absl::StatusOr<RequestId> Read(std::string, ReadLevel, AnswerDone) override { return absl::UnimplementedError(""); }
-  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, AnswerDone) override {
+  absl::StatusOr<RequestId> Propose(runtime::SharedBytes, runtime::AnswerDone) override {
     return absl::UnimplementedError("");
   }
-  absl::StatusOr<RequestId> TransferLeadership(NodeId, AnswerDone) override { return absl::UnimplementedError(""); }
-  Headway headway() const override { return headway_; }
+  absl::StatusOr<RequestId> Read(std::string, runtime::ReadLevel, runtime::AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, runtime::AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
+  absl::StatusOr<RequestId> TransferLeadership(NodeId, runtime::AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
+  runtime::Headway headway() const override { return headway_; }
   const State& state() const override { return state_; }
 
   State state_;
-  Headway headway_;
+  runtime::Headway headway_;
   uint64_t slices_ = 0;
   ApplyStall stall_{kPatienceMicros};
 };
@@ -59,4 +65,4 @@ TEST(ApplyStallTest, ALongCommandIsAStallOnlyIfItStandsStill) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

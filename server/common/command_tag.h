@@ -15,7 +15,7 @@
 
 #include "base/varint.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct CommandTag {
   static constexpr size_t kBytes = 24;
@@ -47,6 +47,6 @@ struct CommandTag {
   static constexpr std::string_view kKey = "\xf0\x7f";
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_COMMAND_TAG_H_

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct FileInput {
   // Returns an input that reads `bytes`, which must outlive it.
@@ -25,6 +25,6 @@ struct FileInput {
   std::function<absl::Status(uint64_t offset, std::span<char> out)> read;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_FILE_INPUT_H_

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kReadRetryMicros = 20'000;
@@ -19,7 +19,7 @@ constexpr int64_t kPauseDivisor = 8;
 
 }  // namespace
 
-void FreshReads::Attach(Consensus& consensus) {
+void FreshReads::Attach(runtime::Consensus& consensus) {
   consensus_ = &consensus;
   CatchUp();
 }
@@ -68,13 +68,13 @@ void FreshReads::Flush() {
 void FreshReads::Ask(std::shared_ptr<Batch> batch) {
   if (consensus_ != nullptr) {
     batch->patience.Reroute(headway());
-    auto answered = [this, batch, asked_micros = clock_.ReadMonotonic().micros](const Answer& answer) {
+    auto answered = [this, batch, asked_micros = clock_.ReadMonotonic().micros](const runtime::Answer& answer) {
       const int64_t pause = std::min((clock_.ReadMonotonic().micros - asked_micros) / 3, kGatherMicrosMax);
       const bool gathers = batch == under_way_ && batch->reads.size() >= kBusyReads && pause >= kGatherMicrosMin;
       OnAnswer(batch, answer);
       if (gathers && next_ != nullptr) flush_.Set(pause, [this] { Flush(); });
     };
-    const auto asked = consensus_->Read("", ReadLevel::kLinearizable, std::move(answered));
+    const auto asked = consensus_->Read("", runtime::ReadLevel::kLinearizable, std::move(answered));
     if (asked.ok()) return;
     if (!absl::IsResourceExhausted(asked.status())) return End(batch, status_of_(RequestError::kStopped));
   }
@@ -82,7 +82,7 @@ void FreshReads::Ask(std::shared_ptr<Batch> batch) {
 }
 
 // A read that was refused has done nothing: it is asked again as long as there is time.
-void FreshReads::OnAnswer(std::shared_ptr<Batch> batch, const Answer& answer) {
+void FreshReads::OnAnswer(std::shared_ptr<Batch> batch, const runtime::Answer& answer) {
   if (batch == under_way_) {
     under_way_ = nullptr;
     if (next_ != nullptr) FlushSoon();
@@ -102,4 +102,4 @@ void FreshReads::End(const std::shared_ptr<Batch>& batch, const RpcStatus& statu
   for (Done& done : std::exchange(batch->reads, {})) done(status);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

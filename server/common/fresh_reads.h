@@ -17,17 +17,17 @@
 #include "server/common/request_error.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class FreshReads {
  public:
-  FreshReads(Clock& clock, Scheduler& scheduler, int64_t timeout_micros, RequestErrorStatus status_of)
+  FreshReads(runtime::Clock& clock, runtime::Scheduler& scheduler, int64_t timeout_micros, RequestErrorStatus status_of)
       : clock_(clock),
         scheduler_(scheduler),
         timeout_micros_(timeout_micros),
         status_of_(status_of),
         flush_(scheduler) {}
-  void Attach(Consensus& consensus);
+  void Attach(runtime::Consensus& consensus);
 
   // `done` runs later, and reads the state then and there. Errors: kTimeout, kStopped.
   using Done = std::function<void(const RpcStatus& status)>;
@@ -43,32 +43,32 @@ class FreshReads {
   // Reads that are asked for together.
   struct Batch {
     Patience patience;
-    TaskId timeout = 0;
+    runtime::TaskId timeout = 0;
     std::vector<Done> reads;  // This is empty once the batch has ended.
   };
 
-  Headway headway() const { return consensus_ != nullptr ? consensus_->headway() : Headway(); }
+  runtime::Headway headway() const { return consensus_ != nullptr ? consensus_->headway() : runtime::Headway(); }
   void CatchUp();
   void SetTimeout(const std::shared_ptr<Batch>& batch, int64_t micros);
   void FlushSoon();
   void Flush();
   void Ask(std::shared_ptr<Batch> batch);
-  void OnAnswer(std::shared_ptr<Batch> batch, const Answer& answer);
+  void OnAnswer(std::shared_ptr<Batch> batch, const runtime::Answer& answer);
   void End(const std::shared_ptr<Batch>& batch, const RpcStatus& status);
 
-  Clock& clock_;
-  Scheduler& scheduler_;
+  runtime::Clock& clock_;
+  runtime::Scheduler& scheduler_;
   const int64_t timeout_micros_;
   const RequestErrorStatus status_of_;
-  Consensus* consensus_ = nullptr;
+  runtime::Consensus* consensus_ = nullptr;
   std::shared_ptr<Batch> next_;
   std::shared_ptr<Batch> under_way_;  // Asked for last, and not answered yet.
   size_t waiting_count_ = 0;
   bool caught_up_ = false;
   std::function<void()> on_caught_up_;
-  Timer flush_;
+  runtime::Timer flush_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_FRESH_READS_H_

@@ -9,24 +9,28 @@
 
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Answers questions when it is told to.
-class QuietConsensus final : public Consensus {
+class QuietConsensus final : public runtime::Consensus {
  public:
-  absl::StatusOr<RequestId> Propose(SharedBytes, AnswerDone) override { return absl::UnimplementedError(""); }
-  absl::StatusOr<RequestId> Read(std::string, ReadLevel, AnswerDone done) override {
+  absl::StatusOr<RequestId> Propose(runtime::SharedBytes, runtime::AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
+  absl::StatusOr<RequestId> Read(std::string, runtime::ReadLevel, runtime::AnswerDone done) override {
     asked.push_back(std::move(done));
     return asked.size();
   }
-  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, AnswerDone) override {
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, runtime::AnswerDone) override {
     return absl::UnimplementedError("");
   }
-  absl::StatusOr<RequestId> TransferLeadership(NodeId, AnswerDone) override { return absl::UnimplementedError(""); }
+  absl::StatusOr<RequestId> TransferLeadership(NodeId, runtime::AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
   const State& state() const override { return state_; }
 
-  std::vector<AnswerDone> asked;
+  std::vector<runtime::AnswerDone> asked;
 
  private:
   State state_;
@@ -43,7 +47,7 @@ class FreshReadsTest : public testing::Test {
     reads.Await([this, name](const RpcStatus& status) { ended += name + (status.ok() ? " " : "! "); });
   }
 
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   QuietConsensus consensus;
   FreshReads reads{clock, clock, 7'000'000, [](RequestError) { return RpcStatus{RpcCode::kUnavailable, "failed"}; }};
   std::string ended;
@@ -136,4 +140,4 @@ TEST_F(FreshReadsTest, ARefusedQuestionIsAskedAgainAndTheNextGoesOn) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -8,23 +8,23 @@
 #include "runtime/clock.h"
 #include "runtime/lifetime.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class OwnTasks final : public Scheduler {
+class OwnTasks final : public runtime::Scheduler {
  public:
-  explicit OwnTasks(Scheduler& scheduler) : scheduler_(scheduler) {}
+  explicit OwnTasks(runtime::Scheduler& scheduler) : scheduler_(scheduler) {}
   ~OwnTasks() override { lifetime_.End(); }
 
-  TaskId RunAfter(int64_t delay_micros, Task task) override {
+  runtime::TaskId RunAfter(int64_t delay_micros, runtime::Task task) override {
     return scheduler_.RunAfter(delay_micros, lifetime_.Guard(std::move(task)));
   }
-  void Cancel(TaskId id) override { scheduler_.Cancel(id); }
+  void Cancel(runtime::TaskId id) override { scheduler_.Cancel(id); }
 
  private:
-  Scheduler& scheduler_;
-  Lifetime lifetime_;
+  runtime::Scheduler& scheduler_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_OWN_TASKS_H_

@@ -9,7 +9,7 @@
 
 #include "runtime/driver/consensus.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Patience {
  public:
@@ -20,14 +20,14 @@ class Patience {
 
   Patience() = default;
   // The request is sent at `now_micros`, when its node has this `headway`.
-  Patience(int64_t now_micros, const Headway& headway) : progress_micros_(now_micros), link_(headway.link) {}
+  Patience(int64_t now_micros, const runtime::Headway& headway) : progress_micros_(now_micros), link_(headway.link) {}
 
   // Call this when the request is sent again, perhaps to another leader.
-  void Reroute(const Headway& headway) { link_ = headway.link; }
+  void Reroute(const runtime::Headway& headway) { link_ = headway.link; }
   // Call this each time that the request's timeout has passed. Returns true if the request gets that time again,
   // because a link has worked off data that it may be part of or behind, or because entries or elections take that
   // long.
-  bool Extends(int64_t now_micros, const Headway& headway) {
+  bool Extends(int64_t now_micros, const runtime::Headway& headway) {
     const bool has_moved = std::exchange(link_.backlog_steps, headway.link.backlog_steps) != headway.link.backlog_steps;
     // The data of others must not keep a lost request waiting.
     if (has_moved && link_.losses == headway.link.losses) progress_micros_ = now_micros;
@@ -37,9 +37,9 @@ class Patience {
 
  private:
   int64_t progress_micros_ = 0;
-  LinkReport link_;
+  runtime::LinkReport link_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_PATIENCE_H_

@@ -5,20 +5,20 @@
 #include "base/varint.h"
 #include "server/common/peer_request.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // A reply's body may hold a million keys, and protobuf would copy all of it in one blocking step. To avoid the
 // copy, the sender encodes the other fields first and appends the body, and the receiver splits the body off.
 constexpr uint64_t kWireTypeMask = 7, kWireTypeVarint = 0, kWireTypeBytes = 2;
-constexpr uint64_t kReplyTag = proto::PeerMessage::kReplyFieldNumber << 3 | kWireTypeBytes;
-constexpr uint64_t kBodyTag = proto::PeerReply::kBodyFieldNumber << 3 | kWireTypeBytes;
+constexpr uint64_t kReplyTag = runtime::proto::PeerMessage::kReplyFieldNumber << 3 | kWireTypeBytes;
+constexpr uint64_t kBodyTag = runtime::proto::PeerReply::kBodyFieldNumber << 3 | kWireTypeBytes;
 
 // Release 0.3.0 ignores a request's term. It answers a call of this method with an error, and does nothing.
 constexpr char kBoundMethod[] = "/lockstep/Bound";
 
 // Returns the start of a serialized PeerMessage that carries `reply`: everything that precedes the reply's body.
-std::string EncodeHead(const proto::PeerReply& reply, size_t body_bytes) {
+std::string EncodeHead(const runtime::proto::PeerReply& reply, size_t body_bytes) {
   std::string fields = reply.SerializeAsString();
   AppendVarint(fields, kBodyTag);
   AppendVarint(fields, body_bytes);
@@ -30,7 +30,7 @@ std::string EncodeHead(const proto::PeerReply& reply, size_t body_bytes) {
 
 // Returns the body of `message` and parses the other fields into `reply`. Returns nullopt unless `message` is a reply
 // whose last field is its body.
-std::optional<SharedBytes> SplitReply(const SharedBytes& message, proto::PeerReply& reply) {
+std::optional<runtime::SharedBytes> SplitReply(const runtime::SharedBytes& message, runtime::proto::PeerReply& reply) {
   std::string_view left = message.view();
   uint64_t tag = 0, value = 0;
   if (!TakeVarint(left, tag) || tag != kReplyTag || !TakeVarint(left, value) || value != left.size())
@@ -56,7 +56,7 @@ void PeerCalls::Attach(SideChannel& channel, uint64_t start) {
 
 void PeerCalls::SendRequest(NodeId leader, uint64_t id, const LeaderRequest& request, Term term,
                             const std::optional<CommandTag>& tag) {
-  proto::PeerMessage message;
+  runtime::proto::PeerMessage message;
   auto& encoded = *message.mutable_request();
   encoded.set_id(id);
   encoded.set_start(start_);
@@ -76,7 +76,7 @@ void PeerCalls::SendRequest(NodeId leader, uint64_t id, const LeaderRequest& req
 }
 
 void PeerCalls::SendWithdrawal(NodeId leader, uint64_t id, Term term) {
-  proto::PeerMessage message;
+  runtime::proto::PeerMessage message;
   auto& encoded = *message.mutable_withdrawal();
   encoded.set_id(id);
   encoded.set_start(start_);
@@ -85,7 +85,7 @@ void PeerCalls::SendWithdrawal(NodeId leader, uint64_t id, Term term) {
 }
 
 void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
-  proto::PeerMessage message;
+  runtime::proto::PeerMessage message;
   auto& encoded = *message.mutable_reply();
   encoded.set_id(source.id);
   encoded.set_start(source.start);
@@ -100,29 +100,29 @@ void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
   pieces_.SendRepeatable(source.node, message.SerializeAsString());
 }
 
-void PeerCalls::TakeReply(NodeId source, const proto::PeerReply& reply, SharedBytes body) {
+void PeerCalls::TakeReply(NodeId source, const runtime::proto::PeerReply& reply, runtime::SharedBytes body) {
   if (reply.start() != start_) return;
   const RpcStatus status{static_cast<RpcCode>(reply.code()), reply.text()};
   callbacks_.on_reply(source, reply.id(), {reply.not_leader(), status, std::move(body), reply.is_bound()});
 }
 
 void PeerCalls::Receive(NodeId source, std::string_view bytes) {
-  proto::PeerMessage message;
+  runtime::proto::PeerMessage message;
   if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
   if (message.has_piece()) {
-    const std::optional<SharedBytes> whole = pieces_.Take(source, message.piece());
+    const std::optional<runtime::SharedBytes> whole = pieces_.Take(source, message.piece());
     if (!whole.has_value()) return;
-    proto::PeerReply reply;
+    runtime::proto::PeerReply reply;
     if (auto body = SplitReply(*whole, reply)) return TakeReply(source, reply, *std::move(body));
     if (!message.ParseFromArray(whole->data(), static_cast<int>(whole->size())) || message.has_piece()) return;
   }
   if (message.has_withdrawal()) {
-    const proto::Withdrawal& withdrawal = message.withdrawal();
+    const runtime::proto::Withdrawal& withdrawal = message.withdrawal();
     return callbacks_.on_withdrawal({source, withdrawal.id(), withdrawal.start(), withdrawal.term()});
   }
   if (!message.has_request()) {
-    proto::PeerReply& reply = *message.mutable_reply();
-    return TakeReply(source, reply, SharedBytes(std::move(*reply.mutable_body())));
+    runtime::proto::PeerReply& reply = *message.mutable_reply();
+    return TakeReply(source, reply, runtime::SharedBytes(std::move(*reply.mutable_body())));
   }
   auto& request = *message.mutable_request();
   if (request.term() != 0) request.set_method(request.bound_method());
@@ -135,4 +135,4 @@ void PeerCalls::Receive(NodeId source, std::string_view bytes) {
                         {source, request.id(), request.start(), request.term()});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -15,7 +15,7 @@
 #include "server/common/side_channel.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A LeaderRequest is either a command to append to the Raft log or, if `method` is not empty, an RPC for the leader.
 struct LeaderRequest {
@@ -38,7 +38,7 @@ struct LeaderRequest {
 struct LeaderReply {
   bool not_leader = false;  // If true, the request had no effect and should be sent to the current leader.
   RpcStatus status;
-  SharedBytes body;  // Holds the state machine's reply or the method's response.
+  runtime::SharedBytes body;  // Holds the state machine's reply or the method's response.
   // PeerCalls sets this on a received reply if its sender has honoured the request's term.
   bool is_bound = false;
 };
@@ -61,7 +61,7 @@ class PeerCalls {
     std::function<void(const Source& source)> on_withdrawal;
   };
   // Long messages are sent in chunks. A message whose chunks do not all arrive is discarded after `timeout_micros`.
-  PeerCalls(Clock& clock, Scheduler& scheduler, int64_t timeout_micros, Callbacks callbacks,
+  PeerCalls(runtime::Clock& clock, runtime::Scheduler& scheduler, int64_t timeout_micros, Callbacks callbacks,
             Pieces::Limits limits = {Pieces::kPieceBytes, Pieces::kUnfinishedBytesMax})
       : pieces_(clock, scheduler, timeout_micros, limits), callbacks_(std::move(callbacks)) {}
 
@@ -77,13 +77,13 @@ class PeerCalls {
   void Receive(NodeId source, std::string_view bytes);
 
  private:
-  void TakeReply(NodeId source, const proto::PeerReply& reply, SharedBytes body);
+  void TakeReply(NodeId source, const runtime::proto::PeerReply& reply, runtime::SharedBytes body);
 
   uint64_t start_ = 0;
   Pieces pieces_;
   const Callbacks callbacks_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_PEER_CALLS_H_

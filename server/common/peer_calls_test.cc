@@ -7,7 +7,7 @@
 
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr NodeId kPeer{2, 0};
@@ -22,10 +22,12 @@ class PeerCallsTest : public testing::Test, public SideChannel {
   }
   void Send(NodeId /*peer*/, std::string bytes) override { sent.push_back(std::move(bytes)); }
   void SendRepeatable(NodeId /*peer*/, std::string bytes) override { sent.insert(sent.end(), 2, bytes); }
-  void Reply() { calls.Reply({kPeer, 9, kStart}, {.status = {RpcCode::kOk, "words"}, .body = SharedBytes(body)}); }
+  void Reply() {
+    calls.Reply({kPeer, 9, kStart}, {.status = {RpcCode::kOk, "words"}, .body = runtime::SharedBytes(body)});
+  }
   // Returns the test's reply in protobuf's standard serialization.
   std::string Encoded() const {
-    proto::PeerMessage message;
+    runtime::proto::PeerMessage message;
     message.mutable_reply()->set_id(9);
     message.mutable_reply()->set_start(kStart);
     message.mutable_reply()->set_text("words");
@@ -38,7 +40,7 @@ class PeerCallsTest : public testing::Test, public SideChannel {
     EXPECT_TRUE(answers[0].body.view() == body);
   }
 
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   std::string body;
   std::vector<std::string> sent;
   std::vector<LeaderReply> answers;
@@ -53,7 +55,7 @@ TEST_F(PeerCallsTest, SendsALongReplyAsPlainProtobufOnePiecePerIteration) {
   std::string whole;
   while (clock.RunNext()) {
     ASSERT_EQ(sent.size(), 1U);
-    proto::PeerMessage message;
+    runtime::proto::PeerMessage message;
     ASSERT_TRUE(message.ParseFromString(sent[0]));
     EXPECT_EQ(message.piece().offset(), whole.size());
     EXPECT_LE(message.piece().bytes().size(), Pieces::kPieceBytes);
@@ -91,7 +93,7 @@ TEST_F(PeerCallsTest, APieceMayTakeAnyTimeOnASlowLink) {
 
 TEST_F(PeerCallsTest, AMessageThatHasLostAPieceIsDroppedOnceOthersPassIt) {
   Pieces pieces(clock, clock, 1000);
-  proto::Piece piece;
+  runtime::proto::Piece piece;
   piece.set_bytes("x");
   piece.set_total(2);
   ASSERT_FALSE(pieces.Take(kPeer, piece).has_value());
@@ -115,4 +117,4 @@ TEST_F(PeerCallsTest, ALaterReleaseMayAddFieldsBehindTheBody) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void Pieces::Attach(SideChannel& channel, uint64_t start) {
   channel_ = &channel;
   start_ = start;
 }
 
-void Pieces::Send(NodeId dest, std::string head, SharedBytes rest) {
+void Pieces::Send(NodeId dest, std::string head, runtime::SharedBytes rest) {
   if (head.size() + rest.size() <= piece_bytes()) return channel_->Send(dest, std::move(head.append(rest.view())));
   unsent_.push_back({dest, ++sent_, std::move(head), std::move(rest)});
   if (!next_piece_.is_set()) next_piece_.Set(0, [this] { SendNextPiece(); });
@@ -31,8 +31,8 @@ std::string Pieces::EncodeNextPiece(Unsent& unsent) const {
   const std::string_view head = unsent.head;
   const std::string_view left =
       unsent.offset < head.size() ? head.substr(unsent.offset) : unsent.rest.view().substr(unsent.offset - head.size());
-  proto::PeerMessage part;
-  proto::Piece& piece = *part.mutable_piece();
+  runtime::proto::PeerMessage part;
+  runtime::proto::Piece& piece = *part.mutable_piece();
   piece.set_start(start_);
   piece.set_number(unsent.number);
   piece.set_total(head.size() + unsent.rest.size());
@@ -51,7 +51,7 @@ void Pieces::SendNextPiece() {
   if (!unsent_.empty()) next_piece_.Set(0, [this] { SendNextPiece(); });
 }
 
-std::optional<SharedBytes> Pieces::Take(NodeId source, const proto::Piece& piece) {
+std::optional<runtime::SharedBytes> Pieces::Take(NodeId source, const runtime::proto::Piece& piece) {
   const int64_t now = clock_.ReadMonotonic().micros;
   const std::string& bytes = piece.bytes();
   const bool fits = !bytes.empty() && piece.offset() <= piece.total() && bytes.size() <= piece.total() - piece.offset();
@@ -78,7 +78,7 @@ std::optional<SharedBytes> Pieces::Take(NodeId source, const proto::Piece& piece
   unfinished.missing -= bytes.size();
   std::copy(bytes.begin(), bytes.end(), unfinished.bytes.get() + piece.offset());
   if (unfinished.missing > 0) return std::nullopt;
-  SharedBytes whole(unfinished.bytes, unfinished.bytes.get(), unfinished.total);
+  runtime::SharedBytes whole(unfinished.bytes, unfinished.bytes.get(), unfinished.total);
   unfinished_bytes_ -= unfinished.total;
   unfinished_.erase(at);
   return whole;
@@ -98,4 +98,4 @@ void Pieces::GiveUpOld(int64_t now_micros, NodeId source, bool needs_room) {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -20,7 +20,7 @@
 #include "server/common/peer_request.pb.h"
 #include "server/common/side_channel.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Pieces {
  public:
@@ -33,20 +33,20 @@ class Pieces {
   };
 
   // An unfinished message is kept for at least `patience_micros` after its last piece.
-  Pieces(Clock& clock, Scheduler& scheduler, int64_t patience_micros,
+  Pieces(runtime::Clock& clock, runtime::Scheduler& scheduler, int64_t patience_micros,
          Limits limits = {kPieceBytes, kUnfinishedBytesMax})
       : clock_(clock), patience_micros_(patience_micros), limits_(limits), next_piece_(scheduler) {}
 
   // `start` is drawn anew at each start of this node.
   void Attach(SideChannel& channel, uint64_t start);
   // An encoded PeerMessage: `head`, and then `rest`.
-  void Send(NodeId dest, std::string head, SharedBytes rest = {});
+  void Send(NodeId dest, std::string head, runtime::SharedBytes rest = {});
   // Sends all pieces of an encoded PeerMessage at once, with SideChannel::SendInOrder.
   void SendInOrder(NodeId dest, std::string message);
   // Works like Send, but uses SideChannel::SendRepeatable for a message of one piece.
   void SendRepeatable(NodeId dest, std::string message);
   // Takes a piece in. Returns the message, if it is now whole.
-  std::optional<SharedBytes> Take(NodeId source, const proto::Piece& piece);
+  std::optional<runtime::SharedBytes> Take(NodeId source, const runtime::proto::Piece& piece);
 
   size_t piece_bytes() const { return limits_.piece_bytes; }
   uint64_t unfinished_bytes() const { return unfinished_bytes_; }
@@ -56,7 +56,7 @@ class Pieces {
     NodeId dest;
     uint64_t number = 0;
     std::string head;
-    SharedBytes rest;
+    runtime::SharedBytes rest;
     size_t offset = 0;
   };
   struct Unfinished {
@@ -71,18 +71,18 @@ class Pieces {
   void SendNextPiece();
   void GiveUpOld(int64_t now_micros, NodeId source, bool needs_room);
 
-  Clock& clock_;
+  runtime::Clock& clock_;
   const int64_t patience_micros_;
   const Limits limits_;
   SideChannel* channel_ = nullptr;
   uint64_t start_ = 0;
   uint64_t sent_ = 0;
   std::deque<Unsent> unsent_;
-  Timer next_piece_;
+  runtime::Timer next_piece_;
   std::map<std::tuple<NodeId, uint64_t, uint64_t>, Unfinished> unfinished_;  // By source, start, number.
   uint64_t unfinished_bytes_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_PIECES_H_

@@ -1,8 +1,8 @@
 #include "server/common/request_error.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-RequestError ErrorOf(const Answer& answer) {
+RequestError ErrorOf(const runtime::Answer& answer) {
   if (absl::IsUnknown(answer.status)) return RequestError::kLeaderFailed;
   switch (answer.reason) {
     case effect::Reason::kQuotaExceeded:
@@ -22,11 +22,11 @@ RequestError ErrorOf(const absl::Status& refused) {
   return absl::IsResourceExhausted(refused) ? RequestError::kTooManyRequests : RequestError::kStopped;
 }
 
-bool MayRetry(const Answer& answer) {
+bool MayRetry(const runtime::Answer& answer) {
   if (absl::IsUnknown(answer.status)) return false;
   return answer.reason == effect::Reason::kNotLeader || answer.reason == effect::Reason::kTermNotCommitted ||
          answer.reason == effect::Reason::kTransferInProgress || answer.reason == effect::Reason::kQuotaExceeded ||
          answer.reason == effect::Reason::kLeadershipLost;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -9,7 +9,7 @@
 #include "runtime/driver/requests.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 enum class RequestError : uint8_t {
   kTimeout,          // The request timed out, and may or may not have taken effect.
@@ -25,13 +25,13 @@ enum class RequestError : uint8_t {
 using RequestErrorStatus = RpcStatus (*)(RequestError);
 
 // Returns the RequestError for a proposal or a read that the node has completed with an error status.
-RequestError ErrorOf(const Answer& answer);
+RequestError ErrorOf(const runtime::Answer& answer);
 // Classifies the status with which the node refused to accept a request.
 RequestError ErrorOf(const absl::Status& refused);
 
 // Returns true if the request certainly had no effect, and may succeed later or on another node.
-bool MayRetry(const Answer& answer);
+bool MayRetry(const runtime::Answer& answer);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_REQUEST_ERROR_H_

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kRetryMicros = 20'000;
@@ -17,7 +17,8 @@ constexpr int kDoublingsMax = 5;
 
 }  // namespace
 
-RequestRouter::RequestRouter(Clock& clock, Scheduler& scheduler, Protocol& protocol, const Options& options)
+RequestRouter::RequestRouter(runtime::Clock& clock, runtime::Scheduler& scheduler, Protocol& protocol,
+                             const Options& options)
     : clock_(clock),
       scheduler_(scheduler),
       protocol_(protocol),
@@ -32,7 +33,7 @@ RequestRouter::RequestRouter(Clock& clock, Scheduler& scheduler, Protocol& proto
       tick_(scheduler),
       retry_(scheduler) {}
 
-void RequestRouter::Attach(Consensus& consensus, SideChannel& channel, uint64_t start) {
+void RequestRouter::Attach(runtime::Consensus& consensus, SideChannel& channel, uint64_t start) {
   consensus_ = &consensus;
   channel_ = &channel;
   peers_.Attach(channel, start);
@@ -64,30 +65,30 @@ void RequestRouter::Try(uint64_t id) {
     scheduler_.RunAfter(0, [this, id, request, local = open.local] {
       local(request, [this, id](const RpcStatus& status, std::string_view response) {
         if (Is(status, RequestError::kLeaderChanged) && open_.contains(id)) return Wait(id, open_.at(id));
-        End(id, status, SharedBytes(std::string(response)));
+        End(id, status, runtime::SharedBytes(std::string(response)));
       });
     });
     return;
   }
-  const auto proposed = Propose(request, [this, id](Answer answer) { OnAnswer(id, std::move(answer)); });
+  const auto proposed = Propose(request, [this, id](runtime::Answer answer) { OnAnswer(id, std::move(answer)); });
   if (proposed.ok()) return;
   if (absl::IsResourceExhausted(proposed.status())) return Wait(id, open_.at(id));
   FailLater(id, ErrorOf(proposed.status()));
 }
 
-absl::StatusOr<RequestId> RequestRouter::Propose(const LeaderRequest& request, AnswerDone done) {
+absl::StatusOr<RequestId> RequestRouter::Propose(const LeaderRequest& request, runtime::AnswerDone done) {
   auto proposed = consensus_->Propose(protocol_.EncodeCommand(request), std::move(done));
   if (proposed.ok() && proposals_++ == 0) first_proposal_term_ = consensus_->state().current_term;
   return proposed;
 }
 
-void RequestRouter::OnAnswer(uint64_t id, Answer answer) {
+void RequestRouter::OnAnswer(uint64_t id, runtime::Answer answer) {
   --proposals_;
   const auto at = open_.find(id);
   if (at == open_.end()) return;
   if (answer.status.ok()) {
     const LeaderRequest& request = at->second.request;
-    const LeaderReply reply = protocol_.AdmitReply(request.kind, SharedBytes(std::move(answer.reply)),
+    const LeaderReply reply = protocol_.AdmitReply(request.kind, runtime::SharedBytes(std::move(answer.reply)),
                                                    ReplyRoute::kLocal, request.reply_bytes_max);
     return End(id, reply.status, reply.body);
   }
@@ -95,7 +96,7 @@ void RequestRouter::OnAnswer(uint64_t id, Answer answer) {
   Fail(id, ErrorOf(answer));
 }
 
-void RequestRouter::End(uint64_t id, const RpcStatus& status, const SharedBytes& reply) {
+void RequestRouter::End(uint64_t id, const RpcStatus& status, const runtime::SharedBytes& reply) {
   const auto node = open_.extract(id);
   if (node.empty()) return;
   attempts_.erase(node.mapped().attempt);
@@ -217,7 +218,7 @@ void RequestRouter::OnPeerAnswered(NodeId source, uint64_t number, const LeaderR
   End(id, admitted.status, admitted.body);
 }
 
-void RequestRouter::OnOwnApplied(const CommandTag& tag, SharedBytes reply) {
+void RequestRouter::OnOwnApplied(const CommandTag& tag, runtime::SharedBytes reply) {
   Attempt& attempt = attempts_.at(tag.attempt);
   if (!open_.at(attempt.request).request.method.empty()) {
     attempt.reply = std::move(reply);
@@ -253,11 +254,11 @@ void RequestRouter::Settle(uint64_t number) {
   const auto at = attempts_.find(number);
   if (at == attempts_.end()) return;
   const uint64_t id = at->second.request;
-  if (const std::optional<SharedBytes> reply = std::move(at->second.reply)) {
+  if (const std::optional<runtime::SharedBytes> reply = std::move(at->second.reply)) {
     attempts_.erase(at);
     return protocol_.FinishCall(std::string(open_.at(id).request.method), *reply,
                                 [this, id](const RpcStatus& status, std::string_view response) {
-                                  End(id, status, SharedBytes(std::string(response)));
+                                  End(id, status, runtime::SharedBytes(std::string(response)));
                                 });
   }
   if (at->second.may_be_done) return Fail(id, RequestError::kLeaderFailed);
@@ -283,4 +284,4 @@ void RequestRouter::WithdrawLost(int64_t now_micros) {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

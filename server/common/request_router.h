@@ -35,7 +35,7 @@
 #include "server/common/side_channel.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class RequestRouter {
  public:
@@ -45,7 +45,7 @@ class RequestRouter {
   // A method takes effect through at most one command, in the current term, which repeats the tag of the request's
   // body. It ends with kLeaderChanged to be run again by the next leader.
   using LocalCall = std::function<void(const LeaderRequest& request, CallDone done)>;
-  using Done = std::function<void(const RpcStatus& status, const SharedBytes& reply)>;
+  using Done = std::function<void(const RpcStatus& status, const runtime::SharedBytes& reply)>;
 
   // ReplyRoute says where the reply to a command travels: from this node's state machine to a local client (kLocal),
   // from the leader to this node (kFromLeader), or from this node to the follower that forwarded it (kToFollower).
@@ -55,10 +55,10 @@ class RequestRouter {
    public:
     virtual ~Protocol() = default;
     // Returns the log entry for a command, which ends with its body. It is called on the leader for each attempt.
-    virtual SharedBytes EncodeCommand(const LeaderRequest& request) = 0;
+    virtual runtime::SharedBytes EncodeCommand(const LeaderRequest& request) = 0;
     // Checks the reply to a command of `kind` against the memory limit for replies. Returns the reply if it fits,
     // and otherwise an error to send instead. `bytes_max` is the request's reply_bytes_max.
-    virtual LeaderReply AdmitReply(uint32_t kind, SharedBytes reply, ReplyRoute route, uint64_t bytes_max) = 0;
+    virtual LeaderReply AdmitReply(uint32_t kind, runtime::SharedBytes reply, ReplyRoute route, uint64_t bytes_max) = 0;
     // Returns true if the commands of `kind` have LeaderRequest::keeps_order.
     virtual bool KeepsOrder(uint32_t kind) const = 0;
     // Returns an error reply if the leader must reject a forwarded command of `kind`, and nullopt otherwise.
@@ -66,7 +66,7 @@ class RequestRouter {
     // Runs an RPC method that another node has forwarded to this one, under the rules of LocalCall.
     virtual void CallForwarded(const LeaderRequest& request, CallDone done) = 0;
     // Completes `method` on this node, because its leader was replaced after the method's command gave `reply`.
-    virtual void FinishCall(std::string_view method, const SharedBytes& reply, CallDone done) = 0;
+    virtual void FinishCall(std::string_view method, const runtime::SharedBytes& reply, CallDone done) = 0;
   };
 
   struct Options {
@@ -78,11 +78,11 @@ class RequestRouter {
   };
 
   // The clock, the scheduler and the protocol must outlive the router.
-  RequestRouter(Clock& clock, Scheduler& scheduler, Protocol& protocol, const Options& options);
+  RequestRouter(runtime::Clock& clock, runtime::Scheduler& scheduler, Protocol& protocol, const Options& options);
 
   // Connects the router to its node. Requests are queued until then. `start` is a random number that is drawn each time
   // the process starts, so that replies to requests from before a restart are ignored.
-  void Attach(Consensus& consensus, SideChannel& channel, uint64_t start);
+  void Attach(runtime::Consensus& consensus, SideChannel& channel, uint64_t start);
 
   // Proposes a command, or calls an RPC method on the leader. If this node is the leader, `local` runs the method.
   // `done` is called exactly once, and never before Route returns. The request is not retried once `caller` has ended.
@@ -107,7 +107,7 @@ class RequestRouter {
   // called from within the driver.
   //
   // Takes this node's own reply to a command for which Awaits(tag) holds.
-  void OnOwnApplied(const CommandTag& tag, SharedBytes reply);
+  void OnOwnApplied(const CommandTag& tag, runtime::SharedBytes reply);
   // Reports any command of `term`, after OnOwnApplied.
   void OnApplied(Term term);
   // Reports that a snapshot has replaced the state.
@@ -138,20 +138,20 @@ class RequestRouter {
     bool is_withdrawn = false;
     uint64_t losses = 0;            // The link had counted this many losses at the last message about the attempt.
     int64_t withdrawal_micros = 0;  // The attempt is not withdrawn before this time.
-    std::optional<SharedBytes> reply = std::nullopt;  // Holds this node's reply to the command of a method.
+    std::optional<runtime::SharedBytes> reply = std::nullopt;  // Holds this node's reply to the command of a method.
   };
 
   bool leads() const { return consensus_ != nullptr && consensus_->state().role == Role::kLeader; }
-  Headway headway() const { return consensus_ != nullptr ? consensus_->headway() : Headway(); }
+  runtime::Headway headway() const { return consensus_ != nullptr ? consensus_->headway() : runtime::Headway(); }
   bool LeadsIn(Term term) const { return leads() && consensus_->state().current_term == term; }
   bool Is(const RpcStatus& status, RequestError error) const {
     return !status.ok() && status == options_.status_of(error);
   }
   void Try(uint64_t id);
   // Proposes the command in `request` and increments `proposals_`, which `done` must decrement.
-  absl::StatusOr<RequestId> Propose(const LeaderRequest& request, AnswerDone done);
-  void OnAnswer(uint64_t id, Answer answer);
-  void End(uint64_t id, const RpcStatus& status, const SharedBytes& reply);
+  absl::StatusOr<RequestId> Propose(const LeaderRequest& request, runtime::AnswerDone done);
+  void OnAnswer(uint64_t id, runtime::Answer answer);
+  void End(uint64_t id, const RpcStatus& status, const runtime::SharedBytes& reply);
   void Fail(uint64_t id, RequestError error) { End(id, options_.status_of(error), {}); }
   void FailLater(uint64_t id, RequestError error);
   void Wait(uint64_t id, Open& open);
@@ -180,11 +180,11 @@ class RequestRouter {
   void Reply(const PeerCalls::Source& source, const LeaderReply& reply);
   void OnWithdrawal(const PeerCalls::Source& source);
 
-  Clock& clock_;
-  Scheduler& scheduler_;
+  runtime::Clock& clock_;
+  runtime::Scheduler& scheduler_;
   Protocol& protocol_;
   const Options options_;
-  Consensus* consensus_ = nullptr;
+  runtime::Consensus* consensus_ = nullptr;
   const SideChannel* channel_ = nullptr;
   PeerCalls peers_;
 
@@ -205,10 +205,10 @@ class RequestRouter {
 
   int64_t tick_due_micros_ = 0;
   int64_t paused_micros_ = 0;
-  Timer tick_;
-  Timer retry_;
+  runtime::Timer tick_;
+  runtime::Timer retry_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_REQUEST_ROUTER_H_

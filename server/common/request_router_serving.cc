@@ -6,10 +6,10 @@
 #include "runtime/codec/hello.h"
 #include "server/common/request_router.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 RpcStatus RequestRouter::RefusalOfRelease(NodeId peer) {
-  return {RpcCode::kFailedPrecondition, "lockstep: " + DescribeUnsupportedRelease("node " + ToString(peer))};
+  return {RpcCode::kFailedPrecondition, "lockstep: " + runtime::DescribeUnsupportedRelease("node " + ToString(peer))};
 }
 
 // If this node cannot tell the outcome of a bound request, it does not reply. The source finds it in its own log.
@@ -24,16 +24,16 @@ void RequestRouter::Serve(const LeaderRequest& request, const PeerCalls::Source&
       if (Is(status, RequestError::kLeaderFailed) || Is(status, RequestError::kStopped)) return;
       Reply(source, {.not_leader = Is(status, RequestError::kLeaderChanged),
                      .status = status,
-                     .body = SharedBytes(std::string(response))});
+                     .body = runtime::SharedBytes(std::string(response))});
     });
   }
   if (const auto refusal = protocol_.RefuseForwarded(request.kind)) return Reply(source, *refusal);
-  const auto proposed =
-      Propose(request, [this, source, kind = request.kind, bytes_max = request.reply_bytes_max](Answer answer) {
+  const auto proposed = Propose(
+      request, [this, source, kind = request.kind, bytes_max = request.reply_bytes_max](runtime::Answer answer) {
         --proposals_;
         if (answer.status.ok()) {
-          return Reply(source, protocol_.AdmitReply(kind, SharedBytes(std::move(answer.reply)), ReplyRoute::kToFollower,
-                                                    bytes_max));
+          return Reply(source, protocol_.AdmitReply(kind, runtime::SharedBytes(std::move(answer.reply)),
+                                                    ReplyRoute::kToFollower, bytes_max));
         }
         if (source.term != 0 && absl::IsUnknown(answer.status)) return;
         Reply(source, {.not_leader = source.term != 0 || MayRetry(answer),
@@ -55,4 +55,4 @@ void RequestRouter::OnWithdrawal(const PeerCalls::Source& source) {
   if (LeadsIn(source.term) && accepted_.Withdraw(source)) Reply(source, {.not_leader = true, .status = {}, .body = {}});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -10,7 +10,7 @@
 #include "runtime/codec/hello.h"
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kTimeoutMicros = 1'000'000;
@@ -19,9 +19,9 @@ constexpr uint32_t kOrderedKind = 9;
 RpcStatus StatusOfError(RequestError error) { return {RpcCode::kUnavailable, std::to_string(static_cast<int>(error))}; }
 
 // A RoutingNode is a router whose messages arrive, and whose proposals end, only when a test says so.
-class RoutingNode final : public Consensus, public SideChannel, public RequestRouter::Protocol {
+class RoutingNode final : public runtime::Consensus, public SideChannel, public RequestRouter::Protocol {
  public:
-  RoutingNode(MemoryClock& clock, uint32_t number)
+  RoutingNode(runtime::MemoryClock& clock, uint32_t number)
       : router(clock, clock, *this, {.timeout_micros = kTimeoutMicros, .status_of = StatusOfError}) {
     raft.id = {number, 0};
     router.Attach(*this, *this, /*start=*/1);
@@ -41,40 +41,46 @@ class RoutingNode final : public Consensus, public SideChannel, public RequestRo
   }
   void Apply(Term term, std::string_view command) {
     const std::optional<CommandTag> tag = CommandTag::Of(command);
-    if (router.Awaits(tag)) router.OnOwnApplied(*tag, SharedBytes("own"));
+    if (router.Awaits(tag)) router.OnOwnApplied(*tag, runtime::SharedBytes("own"));
     router.OnApplied(term);
   }
 
   State raft;
-  Headway progress;
+  runtime::Headway progress;
   uint64_t losses = 0;
   bool is_cut_off = false;  // Each message counts as a loss.
   std::vector<std::string> sent;
   std::vector<std::string> commands;
-  std::vector<AnswerDone> answers;
+  std::vector<runtime::AnswerDone> answers;
   std::vector<RequestRouter::CallDone> calls;
   RequestRouter router;
 
  private:
-  absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override {
+  absl::StatusOr<RequestId> Propose(runtime::SharedBytes command, runtime::AnswerDone done) override {
     commands.emplace_back(command.view());
     answers.push_back(std::move(done));
     return answers.size();
   }
-  absl::StatusOr<RequestId> Read(std::string, ReadLevel, AnswerDone) override { return absl::UnimplementedError(""); }
-  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, AnswerDone) override {
+  absl::StatusOr<RequestId> Read(std::string, runtime::ReadLevel, runtime::AnswerDone) override {
     return absl::UnimplementedError("");
   }
-  absl::StatusOr<RequestId> TransferLeadership(NodeId, AnswerDone) override { return absl::UnimplementedError(""); }
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, runtime::AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
+  absl::StatusOr<RequestId> TransferLeadership(NodeId, runtime::AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
   const State& state() const override { return raft; }
-  Headway headway() const override { return progress; }
+  runtime::Headway headway() const override { return progress; }
   void Send(NodeId, std::string bytes) override {
     sent.push_back(std::move(bytes));
     if (is_cut_off) ++losses;
   }
   uint64_t CountLosses(NodeId) const override { return losses; }
-  SharedBytes EncodeCommand(const LeaderRequest& request) override { return SharedBytes(std::string(request.body)); }
-  LeaderReply AdmitReply(uint32_t, SharedBytes reply, RequestRouter::ReplyRoute, uint64_t) override {
+  runtime::SharedBytes EncodeCommand(const LeaderRequest& request) override {
+    return runtime::SharedBytes(std::string(request.body));
+  }
+  LeaderReply AdmitReply(uint32_t, runtime::SharedBytes reply, RequestRouter::ReplyRoute, uint64_t) override {
     return {.status = {}, .body = std::move(reply)};
   }
   bool KeepsOrder(uint32_t kind) const override { return kind == kOrderedKind; }
@@ -83,7 +89,7 @@ class RoutingNode final : public Consensus, public SideChannel, public RequestRo
     commands.push_back(request.body);
     calls.push_back(std::move(done));
   }
-  void FinishCall(std::string_view, const SharedBytes& reply, RequestRouter::CallDone done) override {
+  void FinishCall(std::string_view, const runtime::SharedBytes& reply, RequestRouter::CallDone done) override {
     done({}, "finished " + std::string(reply.view()));
   }
 };
@@ -106,7 +112,7 @@ class RequestRouterTest : public testing::Test {
 
   // Appends the request's reply, or the text of its error, to `result_`.
   void Route(RoutingNode& node, LeaderRequest request = {.body = "put"}) {
-    node.router.Route(std::move(request), nullptr, [this](const RpcStatus& status, const SharedBytes& reply) {
+    node.router.Route(std::move(request), nullptr, [this](const RpcStatus& status, const runtime::SharedBytes& reply) {
       result_ += status.ok() ? reply.view() : status.text;
     });
   }
@@ -121,12 +127,12 @@ class RequestRouterTest : public testing::Test {
     Pass();
   }
 
-  MemoryClock clock_;
+  runtime::MemoryClock clock_;
   RoutingNode origin_{clock_, 1};
   RoutingNode first_{clock_, 2};
   RoutingNode second_{clock_, 3};
   State& follower_ = origin_.raft;
-  Headway& headway_ = origin_.progress;
+  runtime::Headway& headway_ = origin_.progress;
   std::string result_;
 };
 
@@ -241,27 +247,27 @@ TEST_F(RequestRouterTest, ASnapshotHidesTheOutcome) {
 TEST_F(RequestRouterTest, ALeaderOfRelease030IsRefusedWithAdvice) {
   Elect(first_, 1);
   Route(origin_);
-  proto::PeerMessage message;
+  runtime::proto::PeerMessage message;
   ASSERT_TRUE(message.ParseFromString(std::exchange(origin_.sent, {}).at(0)));
   // That release knows no terms, and refuses a method that it does not know.
-  const proto::PeerRequest request = message.request();
+  const runtime::proto::PeerRequest request = message.request();
   EXPECT_FALSE(request.method().empty());
   message.mutable_reply()->set_id(request.id());
   message.mutable_reply()->set_start(request.start());
   message.mutable_reply()->set_code(static_cast<uint32_t>(RpcCode::kInternal));
   origin_.router.ReceiveFromPeer(first_.raft.id, message.SerializeAsString());
   Pass();
-  EXPECT_EQ(result_, "lockstep: " + DescribeUnsupportedRelease("node 2"));
+  EXPECT_EQ(result_, "lockstep: " + runtime::DescribeUnsupportedRelease("node 2"));
   EXPECT_TRUE(origin_.sent.empty());
 }
 
 TEST_F(RequestRouterTest, AFollowerOfRelease030IsRefusedWithAdvice) {
   Elect(first_, 1);
-  proto::PeerMessage message;
+  runtime::proto::PeerMessage message;
   message.mutable_request()->set_body("put");
   first_.router.ReceiveFromPeer(origin_.raft.id, message.SerializeAsString());
   ASSERT_TRUE(message.ParseFromString(first_.sent.at(0)));
-  EXPECT_EQ(message.reply().text(), "lockstep: " + DescribeUnsupportedRelease("node 1"));
+  EXPECT_EQ(message.reply().text(), "lockstep: " + runtime::DescribeUnsupportedRelease("node 1"));
   EXPECT_TRUE(first_.commands.empty());
   // An ordered command has no term in any release.
   Route(origin_, {.kind = kOrderedKind, .body = "batch", .keeps_order = true});
@@ -333,7 +339,7 @@ TEST_F(RequestRouterTest, AFormerLeaderForwardsTheCommandsOfClientsThatItHasLost
   Route(first_);
   Route(first_, {.body = "own decision", .own_term = 1});
   Elect(second_, 2);
-  for (const AnswerDone& done : first_.answers) {
+  for (const runtime::AnswerDone& done : first_.answers) {
     done({.status = absl::UnavailableError(""), .reason = effect::Reason::kLeadershipLost});
   }
   Pass();
@@ -376,4 +382,4 @@ TEST_F(RequestRouterTest, ALongRequestWaitsNoLongerForALeader) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,7 +11,7 @@
 
 #include "core/check.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Sha256 {
  public:
@@ -32,6 +32,6 @@ class Sha256 {
   std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_SHA256_H_

@@ -11,8 +11,10 @@
 #include "core/types.h"
 
 namespace lockstep::runtime {
-
 struct Envelope;
+}  // namespace lockstep::runtime
+
+namespace lockstep::server {
 
 // Messages may be lost, delayed or reordered, but only those of SendRepeatable are ever duplicated.
 class SideChannel {
@@ -30,9 +32,9 @@ class SideChannel {
   // Blocks all traffic, including Raft messages, to and from peers that do not support cluster version `version`.
   virtual void RequireVersion(uint32_t /*version*/) {}
   // Drops the Raft messages for which `may_send` returns false. Null lets all pass.
-  virtual void FilterMessages(const std::function<bool(const Envelope&)>& /*may_send*/) {}
+  virtual void FilterMessages(const std::function<bool(const runtime::Envelope&)>& /*may_send*/) {}
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_SIDE_CHANNEL_H_

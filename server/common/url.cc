@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 absl::StatusOr<Url> ParseUrl(const std::string& text) {
   Url url;
@@ -55,4 +55,4 @@ bool IsPeerUrl(const std::string& text) {
   return colon != 0 && port == std::to_string(static_cast<uint16_t>(std::stoi(port)));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A Url is http://HOST:PORT or unix://PATH, or with TLS https://HOST:PORT or unixs://PATH.
 struct Url {
@@ -25,6 +25,6 @@ std::string FormatUrl(const Url& url);
 // Returns true if `text` is the only spelling of a URL that other members can connect to.
 bool IsPeerUrl(const std::string& text);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_COMMON_URL_H_

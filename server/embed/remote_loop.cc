@@ -15,9 +15,9 @@ absl::Status ClientClosed() { return absl::CancelledError("the client has been d
 
 // Returns null if no endpoint uses TLS.
 absl::StatusOr<std::shared_ptr<runtime::TlsContext>> LoadTls(const TlsFiles& tls,
-                                                             const std::vector<runtime::Url>& urls) {
+                                                             const std::vector<server::Url>& urls) {
   const bool is_secure = urls.front().is_secure;
-  if (std::ranges::count(urls, is_secure, &runtime::Url::is_secure) != std::ssize(urls)) {
+  if (std::ranges::count(urls, is_secure, &server::Url::is_secure) != std::ssize(urls)) {
     return absl::InvalidArgumentError("ClientOptions::endpoints: either all or none of them must use TLS");
   }
   if (!is_secure && tls != TlsFiles()) {
@@ -35,9 +35,9 @@ absl::StatusOr<std::shared_ptr<runtime::TlsContext>> LoadTls(const TlsFiles& tls
 absl::StatusOr<std::unique_ptr<RemoteLoop>> RemoteLoop::Start(const ClientOptions& options,
                                                               std::shared_ptr<Dispatcher> dispatcher) {
   if (options.endpoints.empty()) return absl::InvalidArgumentError("ClientOptions::endpoints is empty");
-  std::vector<runtime::Url> urls;
+  std::vector<server::Url> urls;
   for (const std::string& endpoint : options.endpoints) {
-    auto url = runtime::ParseUrl(endpoint);
+    auto url = server::ParseUrl(endpoint);
     if (!url.ok())
       return absl::InvalidArgumentError("ClientOptions::endpoints: " + std::string(url.status().message()));
     urls.push_back(*std::move(url));
@@ -51,11 +51,11 @@ absl::StatusOr<std::unique_ptr<RemoteLoop>> RemoteLoop::Start(const ClientOption
         if (!created.ok()) return self.ReportStart(created.status());
         Loop& loop = **created;
         const std::unique_ptr<runtime::Network> network = loop.OpenNetwork(tls);
-        std::vector<std::unique_ptr<runtime::Http2Client>> channels;
+        std::vector<std::unique_ptr<server::Http2Client>> channels;
         channels.reserve(urls.size());
-        for (const runtime::Url& url : urls) {
-          channels.push_back(std::make_unique<runtime::Http2Client>(loop.clock(), loop.scheduler(), *network,
-                                                                    url.address, url.is_secure));
+        for (const server::Url& url : urls) {
+          channels.push_back(std::make_unique<server::Http2Client>(loop.clock(), loop.scheduler(), *network,
+                                                                   url.address, url.is_secure));
         }
         ClientCore core(loop.clock(), loop.scheduler(),
                         std::make_unique<Endpoints>(loop.scheduler(), std::move(channels)), credentials);

@@ -22,12 +22,12 @@ namespace {
 
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenSimulatedBackup(const std::string& path,
                                                                              bool skip_hash_check,
-                                                                             const runtime::RestoreContext& context) {
+                                                                             const server::RestoreContext& context) {
   const auto& backups = internal::Simulator::Current()->backups();
   const auto backup = backups.find(runtime::paths::AbsolutePath(path));
   if (backup == backups.end())
     return absl::NotFoundError(path + ": no process of this simulated run has written such a backup");
-  return runtime::ReadBackup(path, runtime::FileInput::Of(backup->second), skip_hash_check, context);
+  return server::ReadBackup(path, server::FileInput::Of(backup->second), skip_hash_check, context);
 }
 
 }  // namespace
@@ -43,11 +43,11 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
 }
 
 absl::Status Server::Restore(const std::string& backup_path, const ServerOptions& options,
-                             const runtime::RestoreOptions& restore) {
+                             const server::RestoreOptions& restore) {
   internal::Simulator* const simulator = internal::Simulator::Current();
   const auto settings = internal::MakeSettings(options);
   if (!settings.ok()) return settings.status();
-  const auto level = runtime::ParseLogLevel(settings->log_level);
+  const auto level = server::ParseLogLevel(settings->log_level);
   if (!level.ok()) return level.status();
   // Refuse to import an etcd data directory. The import needs a temporary database, and a failure of that database
   // would terminate the application's process.
@@ -57,12 +57,12 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
   }
   absl::Status status;
   auto thread = runtime::threading::StartThread([&] {
-    const runtime::LogLines log(*level, options.log);
+    const server::LogLines log(*level, options.log);
     const auto loop = internal::Loop::Create();
     status = loop.status();
     if (!status.ok()) return;
-    std::optional<runtime::PosixEnvironment> posix;
-    runtime::MemberEnvironment& env =
+    std::optional<server::PosixEnvironment> posix;
+    server::MemberEnvironment& env =
         simulator != nullptr ? simulator->PrepareMember() : posix.emplace(*(*loop)->real(), log);
     const auto open = simulator != nullptr ? OpenSimulatedBackup : runtime::OpenBackup;
     status = runtime::RestoreBackup(env, backup_path, open, *settings, log, restore);

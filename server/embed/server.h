@@ -28,8 +28,8 @@ namespace internal {
 class ServerLoop;
 }  // namespace internal
 
-using runtime::RestoreOptions;
-using runtime::Settings;
+using server::RestoreOptions;
+using server::Settings;
 
 enum class StorageEngine : uint8_t {
   kMemory,  // The keys are in memory, and the log and the snapshots make them durable.

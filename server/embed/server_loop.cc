@@ -44,17 +44,17 @@ std::string WithBoundPort(const std::string& address, const std::string& bound) 
   return bound.empty() ? "" : address.substr(0, address.rfind(':')) + bound.substr(bound.rfind(':'));
 }
 
-std::string BoundUrl(const runtime::Daemon& daemon, const std::vector<runtime::Url>& urls) {
+std::string BoundUrl(const server::Daemon& daemon, const std::vector<server::Url>& urls) {
   if (urls.empty()) return "";
-  const runtime::Url& url = urls.front();
-  if (!url.address.ends_with(":0")) return runtime::FormatUrl(url);
-  return runtime::FormatUrl(
+  const server::Url& url = urls.front();
+  if (!url.address.ends_with(":0")) return server::FormatUrl(url);
+  return server::FormatUrl(
       {url.is_secure, WithBoundPort(url.address, daemon.client_servers().BoundAddress(url.address))});
 }
 
 // Logs why the member ends. A refusal of its files points to the command that finds the way out.
-void LogFailure(const runtime::LogLines& log, const char* what, const absl::Status& why, const std::string& data_dir) {
-  std::vector<runtime::LogLines::Field> fields = {{"why", std::string(why.message())}};
+void LogFailure(const server::LogLines& log, const char* what, const absl::Status& why, const std::string& data_dir) {
+  std::vector<server::LogLines::Field> fields = {{"why", std::string(why.message())}};
   const runtime::Remedy::Action remedy = runtime::RemedyOf(why).action;
   const bool is_about_files = absl::IsDataLoss(why) || absl::IsFailedPrecondition(why);
   if (is_about_files && remedy != runtime::Remedy::Action::kChangeRequest) {
@@ -63,7 +63,7 @@ void LogFailure(const runtime::LogLines& log, const char* what, const absl::Stat
                                     "whether to replace this member, or where to use --force-new-cluster");
   }
   fields.emplace_back("remedy", ToString(remedy));
-  log.Write(runtime::LogLevel::kError, what, fields);
+  log.Write(server::LogLevel::kError, what, fields);
 }
 
 }  // namespace
@@ -81,12 +81,12 @@ absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptio
         "ServerOptions::storage_engine: the disk engine's threads would wait forever for the lock that dlopen holds; "
         "start the server from a function that is called after the library has been loaded");
   }
-  const auto level = runtime::ParseLogLevel(settings->log_level);
+  const auto level = server::ParseLogLevel(settings->log_level);
   if (!level.ok()) return absl::InvalidArgumentError("ServerOptions::log_level: it must be debug, info, warn or error");
   return std::shared_ptr<ServerLoop>(new ServerLoop(options, *std::move(settings), *level));
 }
 
-ServerLoop::ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level)
+ServerLoop::ServerLoop(const ServerOptions& options, server::Settings settings, server::LogLevel level)
     : options_(options),
       settings_(std::move(settings)),
       log_(level, options.log),
@@ -121,18 +121,18 @@ absl::Status ServerLoop::Serve(int stop_fd) {
   }
   Loop& loop = **created;
   loop_ = &loop;
-  std::optional<runtime::PosixEnvironment> posix;
-  runtime::MemberEnvironment& env =
+  std::optional<server::PosixEnvironment> posix;
+  server::MemberEnvironment& env =
       loop.real() == nullptr
           ? Simulator::Current()->PrepareMember()
           : posix.emplace(*loop.real(), log_, has_own_thread_ ? [this] { Halt(); } : std::function<void()>());
-  runtime::Settings settings = settings_;
+  server::Settings settings = settings_;
   if (options_.enable_auth) settings.awaits_auth = [this] { return !has_enabled_auth_; };
-  auto member = std::make_unique<runtime::MemberServer>(
+  auto member = std::make_unique<server::MemberServer>(
       env, std::move(settings), log_,
-      runtime::MemberServer::Callbacks{.started = [this](const absl::Status& status) { OnStarted(status); },
-                                       .ready = [this] { AwaitRoom(kRoomPolls); },
-                                       .stopped = [this](const absl::Status& why) { OnFailure(why); }});
+      server::MemberServer::Callbacks{.started = [this](const absl::Status& status) { OnStarted(status); },
+                                      .ready = [this] { AwaitRoom(kRoomPolls); },
+                                      .stopped = [this](const absl::Status& why) { OnFailure(why); }});
   std::unique_ptr<ClientCore> core = MakeLocalClient(env, *member, options_.credentials);
   member_ = member.get();
   core_ = core.get();
@@ -184,9 +184,9 @@ void ServerLoop::OnStarted(const absl::Status& status) {
   }
   // Reset the event loop's latency statistics to exclude startup, which is slow but delays no client or heartbeat.
   if (loop_->real() != nullptr) loop_->real()->ResetTurns();
-  const runtime::Daemon& daemon = *member_->daemon();
-  const runtime::ClientServers& servers = daemon.client_servers();
-  member_id_ = runtime::MemberOf(daemon.record().self);
+  const server::Daemon& daemon = *member_->daemon();
+  const server::ClientServers& servers = daemon.client_servers();
+  member_id_ = server::MemberOf(daemon.record().self);
   if (has_own_thread_ && loop_->real() != nullptr) {
     const auto stop = [this] { StopForExit(); };
     if (settings_.keeps_on_disk) StopAtExit(Library::kRocksDb, weak_from_this(), stop);
@@ -224,7 +224,7 @@ void ServerLoop::OnCaughtUp() {
     // The cluster version rises only once every founder is running. Each attempt waits for two election timeouts.
     if (lacks_version && absl::IsFailedPrecondition(enabled.status())) {
       log_.Warn("authentication is not enabled yet", {{"why", std::string(enabled.status().message())}});
-      return core_->caller.RunLater(runtime::PollMicros(settings_.election_timeout_micros), [this] {
+      return core_->caller.RunLater(server::PollMicros(settings_.election_timeout_micros), [this] {
         if (!is_stopping_ && !is_halted_) OnCaughtUp();
       });
     }
@@ -322,7 +322,7 @@ absl::Status ServerLoop::WaitUntilReady(Timeout timeout) {
     AwaitMajority(core.caller, *member_, deadline, std::move(done));
   };
   const CallTraits traits{.label = Label("WaitUntilReady"), .is_exempt = true};
-  const std::chrono::milliseconds shortest(runtime::PollMicros(settings_.election_timeout_micros) / 1000);
+  const std::chrono::milliseconds shortest(server::PollMicros(settings_.election_timeout_micros) / 1000);
   absl::Status status = dispatcher_->Call<Empty>(std::max(limit, shortest), traits, confirm).Get().status();
   // Unavailable means that the member is stopping by itself, and Wait has the reason.
   return absl::IsUnavailable(status) ? Wait() : status;

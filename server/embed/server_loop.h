@@ -44,7 +44,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   const std::shared_ptr<Dispatcher>& dispatcher() const { return dispatcher_; }
 
  private:
-  ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level);
+  ServerLoop(const ServerOptions& options, server::Settings settings, server::LogLevel level);
 
   // The following methods run on the event loop's thread. `stop_fd` is a file descriptor that becomes readable to
   // request a stop. Server::Run supplies one; with Server::Start there is none, and it is negative.
@@ -71,10 +71,10 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   void Notify(const std::function<void()>& callback);
 
   const ServerOptions options_;
-  const runtime::Settings settings_;
+  const server::Settings settings_;
   std::atomic<bool> is_halted_ = false;
   std::atomic<uint64_t> member_id_ = 0;
-  const runtime::LogLines log_;
+  const server::LogLines log_;
   const std::shared_ptr<Dispatcher> dispatcher_;
   threading::Thread thread_;
   threading::RecursiveMutex join_mutex_;  // Both ~Server and the exit of the process may join the thread.
@@ -82,7 +82,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
 
   // Apart from Halt, only the loop's thread uses the following fields, and only while Serve runs.
   Loop* loop_ = nullptr;
-  runtime::MemberServer* member_ = nullptr;
+  server::MemberServer* member_ = nullptr;
   ClientCore* core_ = nullptr;
   bool is_stopping_ = false;
   bool has_enabled_auth_ = false;

@@ -30,7 +30,7 @@ absl::Status BadOption(const std::string& option, const std::string& why) {
 }
 
 absl::Status CheckUrl(const std::string& option, const std::string& text) {
-  const auto url = runtime::ParseUrl(text);
+  const auto url = server::ParseUrl(text);
   return url.ok() ? absl::OkStatus() : BadOption(option, std::string(url.status().message()));
 }
 
@@ -56,7 +56,7 @@ absl::Status CheckHostAndPort(const std::string& option, const std::string& addr
 }
 
 // Requires: `url` is empty or valid.
-bool IsSecure(const std::string& url) { return !url.empty() && runtime::ParseUrl(url)->is_secure; }
+bool IsSecure(const std::string& url) { return !url.empty() && server::ParseUrl(url)->is_secure; }
 
 absl::Status CheckTlsFiles(const std::string& option, const TlsFiles& tls, bool is_needed) {
   if (is_needed && (tls.certificate.empty() || tls.key.empty())) {
@@ -121,15 +121,15 @@ absl::Status CheckOptions(const ServerOptions& options) {
   return absl::OkStatus();
 }
 
-std::vector<runtime::Url> UrlList(const std::string& url) {
-  return url.empty() ? std::vector<runtime::Url>() : std::vector{*runtime::ParseUrl(url)};
+std::vector<server::Url> UrlList(const std::string& url) {
+  return url.empty() ? std::vector<server::Url>() : std::vector{*server::ParseUrl(url)};
 }
 
 const std::string& FirstSet(const std::string& first, const std::string& second) {
   return first.empty() ? second : first;
 }
 
-runtime::TlsSettings TlsSettingsOf(const TlsFiles& tls) {
+server::TlsSettings TlsSettingsOf(const TlsFiles& tls) {
   return {.files = {tls.certificate, tls.key, tls.authority, tls.revoked},
           .demands_certificates = !tls.authority.empty()};
 }
@@ -153,7 +153,7 @@ void SetAddresses(const ServerOptions& options, Settings& settings) {
 
 absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   if (absl::Status status = CheckOptions(options); !status.ok()) return status;
-  if (absl::Status status = runtime::ReadCgroupLimit(); !status.ok()) return status;
+  if (absl::Status status = server::ReadCgroupLimit(); !status.ok()) return status;
   Settings settings;
   settings.name = options.name;
   settings.data_dir = options.data_dir;
@@ -168,10 +168,10 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
       std::min(settings.heartbeat_micros, settings.election_timeout_micros / kHeartbeatsPerElectionTimeout);
   settings.keeps_on_disk = options.storage_engine == StorageEngine::kDisk;
   const bool has_default_cache = options.cache_bytes == ServerOptions().cache_bytes && Simulator::Current() == nullptr;
-  settings.cache_bytes = has_default_cache ? runtime::DefaultCacheBytes() : options.cache_bytes;
+  settings.cache_bytes = has_default_cache ? server::DefaultCacheBytes() : options.cache_bytes;
   const bool has_default_quota = options.quota_bytes == ServerOptions().quota_bytes && Simulator::Current() == nullptr;
   settings.quota_bytes = options.quota_bytes;
-  if (has_default_quota) runtime::SetDefaultQuota(settings);
+  if (has_default_quota) server::SetDefaultQuota(settings);
   settings.manages_quota = true;
   settings.compaction_revisions = options.history_revisions;
   settings.compaction_check_micros = kCompactionCheckMicros;
@@ -180,11 +180,11 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   settings.segment_bytes = kSegmentBytes;
   settings.auth_token = "simple";
   settings.log_level = options.log_level;
-  runtime::ScaleLimitsToMemory(settings);
-  runtime::DeriveZooKeeperLimits(settings);
+  server::ScaleLimitsToMemory(settings);
+  server::DeriveZooKeeperLimits(settings);
   if (options.configure != nullptr) options.configure(settings);
   settings.data_dir = runtime::paths::AbsolutePath(settings.data_dir);
-  for (runtime::TlsSettings* tls : {&settings.peer_tls, &settings.client_tls}) {
+  for (server::TlsSettings* tls : {&settings.peer_tls, &settings.client_tls}) {
     tls->files = runtime::paths::AbsoluteTlsPaths(tls->files);
   }
   if (Simulator* const simulator = Simulator::Current()) simulator->AdaptSettings(options.data_dir, settings);

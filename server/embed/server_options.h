@@ -9,7 +9,7 @@
 namespace lockstep::kv::internal {
 
 // Errors: InvalidArgument, which names the invalid option.
-absl::StatusOr<runtime::Settings> MakeSettings(const ServerOptions& options);
+absl::StatusOr<server::Settings> MakeSettings(const ServerOptions& options);
 
 }  // namespace lockstep::kv::internal
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void CallMeter::Begin(HttpService& service, const std::string& method, const RpcMetadata& metadata) {
   auto& [name, counted] = *service.counters.methods.try_emplace(method).first;
@@ -73,4 +73,4 @@ CallPhase CallMeter::longest_phase() const {
   return static_cast<CallPhase>(std::ranges::max_element(phase_micros_) - phase_micros_.begin());
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

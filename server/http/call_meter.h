@@ -14,7 +14,7 @@
 #include "server/http/http_options.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class CallMeter {
  public:
@@ -75,6 +75,6 @@ class CallMeter {
   bool is_finished_ = false;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_CALL_METER_H_

@@ -4,7 +4,7 @@
 
 #include "base/big_endian.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void AppendGrpcPrefix(size_t message_bytes, std::string& out) {
   std::array<char, kGrpcPrefixBytes> prefix{};
@@ -105,4 +105,4 @@ void GrpcMessageReader::Keep(std::string_view rest) {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

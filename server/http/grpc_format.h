@@ -11,7 +11,7 @@
 #include "server/http/body_reservation.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Before each message: a byte that says whether it is compressed, and its length, most significant byte first.
 inline constexpr size_t kGrpcPrefixBytes = 5;
@@ -80,6 +80,6 @@ class GrpcMessageReader {
   std::string kept_;  // The beginning of a message.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_GRPC_FORMAT_H_

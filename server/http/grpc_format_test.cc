@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 TEST(GrpcFormat, TimeoutsHaveAUnit) {
@@ -59,4 +59,4 @@ TEST(GrpcFormat, TheReaderStopsWhenAskedTo) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

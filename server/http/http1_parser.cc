@@ -11,7 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 namespace http = boost::beast::http;
@@ -145,4 +145,4 @@ std::unique_ptr<Http1Parser> Http1Parser::ForResponse(Limits limits) {
   return std::make_unique<BeastParser<false>>(limits);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

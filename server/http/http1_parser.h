@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct Http1Message {
   std::string method;  // Only requests have a method and a target.
@@ -54,6 +54,6 @@ class Http1Parser {
   Http1Message message_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP1_PARSER_H_

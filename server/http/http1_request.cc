@@ -13,7 +13,7 @@
 #include "server/http/grpc_format.h"
 #include "server/http/websocket.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Returns the value of the first header called `name`, or an empty string.
@@ -110,4 +110,4 @@ absl::StatusOr<Http1Request> InterpretRequest(const Http1Message& head, const Ht
   return out;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

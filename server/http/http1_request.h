@@ -8,7 +8,7 @@
 #include "server/http/http1_parser.h"
 #include "server/http/http_options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct Http1Request {
   HttpRequest request;  // InterpretRequest fills in everything except the body.
@@ -19,6 +19,6 @@ struct Http1Request {
 // Errors: InvalidArgument for a malformed target, Host header or handshake, Unimplemented for an unsupported method.
 absl::StatusOr<Http1Request> InterpretRequest(const Http1Message& head, const HttpOptions& options);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP1_REQUEST_H_

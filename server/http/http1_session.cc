@@ -8,7 +8,7 @@
 #include "server/http/body_reservation.h"
 #include "server/http/http_access.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 const char* Reason(int status) {
@@ -71,7 +71,9 @@ class Http1Session::Reply final : public HttpReply {
     if (session_ != nullptr) session_->Respond(std::move(response));
   }
   size_t unsent_bytes() const override { return session_ == nullptr ? 0 : session_->out_.size(); }
-  std::shared_ptr<MemoryHolder> holder() const override { return session_ == nullptr ? nullptr : session_->holder_; }
+  std::shared_ptr<runtime::MemoryHolder> holder() const override {
+    return session_ == nullptr ? nullptr : session_->holder_;
+  }
   void AcceptWebSocket() override {
     if (session_ != nullptr) session_->AcceptWebSocket();
   }
@@ -97,19 +99,19 @@ class Http1Session::Reply final : public HttpReply {
   Http1Session* session_;
 };
 
-Http1Session::Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, PortKind port,
+Http1Session::Http1Session(HttpService& service, std::shared_ptr<runtime::MemoryHolder> holder, runtime::PortKind port,
                            std::function<void()> wants_send)
     : service_(service),
       holder_(std::move(holder)),
       port_(port),
       wants_send_(std::move(wants_send)),
-      input_(holder_, Account::kRequests,
+      input_(holder_, runtime::Account::kRequests,
              [this] {
                UpdateCharge();
                wants_send_();
              }),
-      unreserved_(holder_, Account::kRequests),
-      output_(holder_, Account::kResponses) {}
+      unreserved_(holder_, runtime::Account::kRequests),
+      output_(holder_, runtime::Account::kResponses) {}
 
 Http1Session::~Http1Session() {
   if (reply_ != nullptr) reply_->Leave();
@@ -280,7 +282,7 @@ void Http1Session::UpdateCharge() {
   if (parser_ != nullptr) arriving = parser_->message().body.capacity();
   if (websocket_ != nullptr && !message_.has_value()) arriving = websocket_->capacity();
   if (closing_) reserved_bytes_ = sole_message_bytes_ = 0;
-  if (arriving <= MemoryBudget::kAllowanceBytes / 2) {
+  if (arriving <= runtime::MemoryBudget::kAllowanceBytes / 2) {
     input_.StopWaiting();
     input_.OnReceived();
   } else if (const size_t bytes = BodyReservation(*holder_, body_bytes_);
@@ -348,4 +350,4 @@ void Http1Session::CloseWebSocket(WebSocketCloseCode code, std::string_view reas
   wants_send_();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -21,12 +21,12 @@
 #include "server/http/send_queue.h"
 #include "server/http/websocket.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Http1Session {
  public:
   // `wants_send` is called when there is something to Produce.
-  Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, PortKind port,
+  Http1Session(HttpService& service, std::shared_ptr<runtime::MemoryHolder> holder, runtime::PortKind port,
                std::function<void()> wants_send);
   Http1Session(const Http1Session&) = delete;
   Http1Session& operator=(const Http1Session&) = delete;
@@ -76,12 +76,13 @@ class Http1Session {
   void CloseWebSocket(WebSocketCloseCode code, std::string_view reason);
 
   HttpService& service_;
-  const std::shared_ptr<MemoryHolder> holder_;
-  const PortKind port_;
+  const std::shared_ptr<runtime::MemoryHolder> holder_;
+  const runtime::PortKind port_;
   const std::function<void()> wants_send_;
-  MemoryCharge input_;
-  MemoryCharge unreserved_;  // Counts the other input, because whatever `input_` frees shrinks its reservation.
-  MemoryCharge output_;
+  runtime::MemoryCharge input_;
+  runtime::MemoryCharge
+      unreserved_;  // Counts the other input, because whatever `input_` frees shrinks its reservation.
+  runtime::MemoryCharge output_;
   size_t body_bytes_ = 0;          // This bounds the body that is arriving.
   size_t reserved_bytes_ = 0;      // A large request keeps this much until its response begins.
   size_t sole_message_bytes_ = 0;  // The request of a WebSocket keeps this much until then.
@@ -105,6 +106,6 @@ class Http1Session {
   size_t discarded_bytes_ = 0;  // This much input has arrived while the last response was being sent.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP1_SESSION_H_

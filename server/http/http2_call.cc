@@ -8,7 +8,7 @@
 #include "server/http/http2_session.h"
 #include "server/http/http_access.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // An estimate of the memory that a service needs for an open call.
@@ -22,12 +22,12 @@ Http2Call::Http2Call(Http2Session& session, int32_t id)
       id_(id),
       reader_(session.service().options.message_bytes_max),
       window_bytes_(session.stream_window_bytes()),
-      input_(session.holder(), Account::kRequests,
+      input_(session.holder(), runtime::Account::kRequests,
              [this] {
                UpdateWindow();
                session_->WantSend();
              }),
-      output_(session.holder(), Account::kResponses, [this] { OnRoom(); }) {
+      output_(session.holder(), runtime::Account::kResponses, [this] { OnRoom(); }) {
   metadata_.peer_address = session.peer_address();
   metadata_.connection = session.holder()->number();
   metadata_.peer_name = session.peer_name();
@@ -91,9 +91,9 @@ void Http2Call::ChargeOutput(size_t taken_bytes) {
   if (awaits_client || output_holder_ != nullptr) output_.MoveTo(awaits_client ? output_holder() : session_->holder());
 }
 
-std::shared_ptr<MemoryHolder> Http2Call::output_holder() {
+std::shared_ptr<runtime::MemoryHolder> Http2Call::output_holder() {
   if (output_holder_ == nullptr && session_ != nullptr)
-    output_holder_ = std::make_shared<MemoryHolder>(session_->holder(), [this] { Evict(); });
+    output_holder_ = std::make_shared<runtime::MemoryHolder>(session_->holder(), [this] { Evict(); });
   return output_holder_;
 }
 
@@ -113,7 +113,7 @@ void Http2Call::Evict() {
 
 void Http2Call::RefuseUpload() {
   if (reserved_bytes_ == 0) return;
-  session_->holder()->budget().Count(MemoryStrike::kRefusal, Account::kRequests);
+  session_->holder()->budget().Count(runtime::MemoryStrike::kRefusal, runtime::Account::kRequests);
   RefuseRequest();
 }
 
@@ -170,8 +170,8 @@ void Http2Call::OnLasting() {
 // Other connections may have filled the account since this one last read. If it stops reading now, the size of that one
 // read bounds its small calls.
 bool Http2Call::Admits(size_t bytes) {
-  const bool is_last_read = session_->holder()->is_congested(Account::kRequests) && !session_->wants_read();
-  return (is_last_read && HeldBytes() + bytes <= MemoryBudget::kAllowanceBytes / 4) || input_.Admits(bytes);
+  const bool is_last_read = session_->holder()->is_congested(runtime::Account::kRequests) && !session_->wants_read();
+  return (is_last_read && HeldBytes() + bytes <= runtime::MemoryBudget::kAllowanceBytes / 4) || input_.Admits(bytes);
 }
 
 void Http2Call::RefuseRequest() {
@@ -184,7 +184,7 @@ void Http2Call::RefuseRequest() {
   if (kind_ != Kind::kPage) return End({RpcCode::kUnavailable, kRequestRefused});
   // Headers alone need no window. A body would keep the call, for which there is no memory, until the client reads it.
   UpdateCharge();
-  const bool may_wait = session_->holder()->held(Account::kRequests) <= MemoryBudget::kAllowanceBytes;
+  const bool may_wait = session_->holder()->held(runtime::Account::kRequests) <= runtime::MemoryBudget::kAllowanceBytes;
   RefusePage({.status = 503, .body = may_wait ? std::string(kRequestRefused) + "\n" : ""});
 }
 
@@ -246,7 +246,9 @@ void Http2Call::AskForPage() {
   service_.pages(request, shared_from_this());
 }
 
-std::shared_ptr<MemoryHolder> Http2Call::holder() const { return session_ == nullptr ? nullptr : session_->holder(); }
+std::shared_ptr<runtime::MemoryHolder> Http2Call::holder() const {
+  return session_ == nullptr ? nullptr : session_->holder();
+}
 
 void Http2Call::Respond(HttpResponse response) {
   if (ended_ || session_ == nullptr) return;
@@ -471,4 +473,4 @@ void Http2Call::OnClosed() {
   if (kind_ == Kind::kPage) TellGone();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

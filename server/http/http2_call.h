@@ -25,7 +25,7 @@
 #include "server/http/send_queue.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Http2Session;
 
@@ -51,8 +51,8 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
 
   // ---- For whoever serves the page.
   void Respond(HttpResponse response) override;
-  std::shared_ptr<MemoryHolder> holder() const override;
-  std::shared_ptr<MemoryHolder> output_holder() override;
+  std::shared_ptr<runtime::MemoryHolder> holder() const override;
+  std::shared_ptr<runtime::MemoryHolder> output_holder() override;
 
   // ---- For the session, in the order of a stream's life.
   void OnHeader(std::string_view name, std::string_view value);
@@ -156,12 +156,12 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   size_t reserved_bytes_ = 0;     // The large request that is arriving has this size.
   int64_t window_bytes_;          // The client may send this much more.
   SendQueue out_;
-  std::shared_ptr<MemoryHolder> output_holder_;  // The pointer is null until it is needed.
-  MemoryCharge input_;
-  mutable MemoryCharge output_;
+  std::shared_ptr<runtime::MemoryHolder> output_holder_;  // The pointer is null until it is needed.
+  runtime::MemoryCharge input_;
+  mutable runtime::MemoryCharge output_;
   RpcStatus status_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP2_CALL_H_

@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kClientSpaceBytes = 64 << 10;
@@ -31,7 +31,7 @@ nghttp2_nv NameValue(std::string_view name, std::string_view value) {
 }  // namespace
 
 // A Session is one connection with its HTTP/2 state.
-class Http2Client::Session final : private ConnectionHandler {
+class Http2Client::Session final : private runtime::ConnectionHandler {
  public:
   explicit Session(Http2Client& client);
   ~Session() override { nghttp2_session_del(library); }
@@ -58,9 +58,9 @@ class Http2Client::Session final : private ConnectionHandler {
   void OnClosed(const absl::Status& why) override;
 
   Http2Client& client_;
-  Timer send_timer_;
-  Timer close_timer_;
-  std::unique_ptr<Connection> connection_;
+  runtime::Timer send_timer_;
+  runtime::Timer close_timer_;
+  std::unique_ptr<runtime::Connection> connection_;
 };
 
 class Http2Client::Stream final : public OpenRpc {
@@ -189,7 +189,7 @@ class Http2Client::Unary final : public RpcHandler {
   Http2Client& client_;
   const Done done_;
   std::string reply_;
-  Timer timer_;
+  runtime::Timer timer_;
   std::unique_ptr<OpenRpc> call_;
 };
 
@@ -257,8 +257,8 @@ struct Http2Client::Callbacks {
   }
 };
 
-Http2Client::Http2Client(const Clock& /*clock*/, Scheduler& scheduler, Network& network, std::string address,
-                         bool is_secure)
+Http2Client::Http2Client(const runtime::Clock& /*clock*/, runtime::Scheduler& scheduler, runtime::Network& network,
+                         std::string address, bool is_secure)
     : scheduler_(scheduler),
       network_(network),
       address_(std::move(address)),
@@ -327,7 +327,7 @@ void Http2Client::Session::Send() {
       out.append(reinterpret_cast<const char*>(data), static_cast<size_t>(size));
     }
     if (out.empty()) break;
-    std::vector<SharedBytes> parts;
+    std::vector<runtime::SharedBytes> parts;
     parts.emplace_back(std::move(out));
     connection_->Write(std::move(parts));
   }
@@ -374,4 +374,4 @@ void Http2Client::Deliver() {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -22,12 +22,13 @@
 
 struct nghttp2_session;
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Http2Client : public RpcClient, public RpcChannel {
  public:
   // Everything outlives this object. `is_secure` says whether `network` uses TLS.
-  Http2Client(const Clock& clock, Scheduler& scheduler, Network& network, std::string address, bool is_secure = false);
+  Http2Client(const runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::Network& network,
+              std::string address, bool is_secure = false);
   ~Http2Client() override;
   Http2Client(const Http2Client&) = delete;
   Http2Client& operator=(const Http2Client&) = delete;
@@ -66,8 +67,8 @@ class Http2Client : public RpcClient, public RpcChannel {
   void Notify(Notification notification);
   void Deliver();
 
-  Scheduler& scheduler_;
-  Network& network_;
+  runtime::Scheduler& scheduler_;
+  runtime::Network& network_;
   const std::string address_;
   const bool is_secure_;
   std::string token_;
@@ -79,10 +80,10 @@ class Http2Client : public RpcClient, public RpcChannel {
   uint64_t last_number_ = 0;
   std::map<uint64_t, Stream*> streams_;  // These are all calls that exist, by a number that is never reused.
   std::deque<Notification> notifications_;
-  Timer deliver_timer_;
+  runtime::Timer deliver_timer_;
   std::map<const Unary*, std::unique_ptr<Unary>> unary_calls_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP2_CLIENT_H_

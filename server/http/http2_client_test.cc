@@ -14,7 +14,7 @@
 #include "server/http/http_server.h"
 #include "server/http/shared_port.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class Http2ClientTest : public testing::Test {
@@ -30,10 +30,10 @@ class Http2ClientTest : public testing::Test {
   }
   // On a port that it shares with another protocol, as members do.
   void StartServer() {
-    host = std::make_unique<MemoryHost>(network, clock, "server");
+    host = std::make_unique<runtime::MemoryHost>(network, clock, "server");
     server = std::make_unique<HttpServer>(service);
     shared = std::make_unique<SharedPortNetwork>(clock, *host, *server);
-    listener = *shared->Listen("server:1", [](std::unique_ptr<Connection>) { FAIL() << "this is HTTP"; });
+    listener = *shared->Listen("server:1", [](std::unique_ptr<runtime::Connection>) { FAIL() << "this is HTTP"; });
   }
   void StopServer() {
     listener.reset();
@@ -46,17 +46,17 @@ class Http2ClientTest : public testing::Test {
     });
   }
 
-  MemoryClock clock;
-  LinkFaults faults;
-  MemoryNetwork network{faults};
+  runtime::MemoryClock clock;
+  runtime::LinkFaults faults;
+  runtime::MemoryNetwork network{faults};
   RpcMethods methods;
   HttpService service{
       .clock = clock, .scheduler = clock, .methods = methods, .pages = nullptr, .options = {}, .counters = {}};
-  std::unique_ptr<MemoryHost> host;
+  std::unique_ptr<runtime::MemoryHost> host;
   std::unique_ptr<HttpServer> server;
   std::unique_ptr<SharedPortNetwork> shared;
-  std::unique_ptr<Listener> listener;
-  MemoryHost home{network, clock, "home"};
+  std::unique_ptr<runtime::Listener> listener;
+  runtime::MemoryHost home{network, clock, "home"};
   std::vector<std::string> log;
   std::vector<std::shared_ptr<RpcCall>> kept;
   Http2Client client{clock, clock, home, "server:1"};
@@ -114,8 +114,9 @@ class NotedCall final : public RpcHandler {
 TEST_F(Http2ClientTest, AfterAGoawayOldCallsContinueAndNewCallsUseANewConnection) {
   HttpServer successor(service);
   HttpServer* serving = server.get();
-  const auto port = *host->Listen(
-      "server:2", [&serving](std::unique_ptr<Connection> connection) { serving->Accept(std::move(connection)); });
+  const auto port = *host->Listen("server:2", [&serving](std::unique_ptr<runtime::Connection> connection) {
+    serving->Accept(std::move(connection));
+  });
   Http2Client direct(clock, clock, home, "server:2");
   const NotedCall old_call(direct, "/test.Echo/Later", "");
   clock.Advance(100'000);
@@ -134,4 +135,4 @@ TEST_F(Http2ClientTest, AfterAGoawayOldCallsContinueAndNewCallsUseANewConnection
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

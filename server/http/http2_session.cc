@@ -17,7 +17,7 @@
 // This function is null before nghttp2 1.67.
 extern "C" void nghttp2_option_set_glitch_rate_limit(nghttp2_option*, uint64_t, uint64_t) __attribute__((weak));
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kDeadlineStepMicros = 20'000;
@@ -41,15 +41,15 @@ constexpr int64_t kUsualTimeoutMicros = 5'000'000;
 
 // Returns how many small calls fill a quarter of the scale of requests. Some clients send the headers of all their
 // calls before any request, so nothing else could hold those back.
-size_t CallsThatFit(const MemoryBudget& memory) {
+size_t CallsThatFit(const runtime::MemoryBudget& memory) {
   constexpr size_t kCallBytes = 1536;
-  return memory.scale(Account::kRequests) / 4 / kCallBytes + 1;
+  return memory.scale(runtime::Account::kRequests) / 4 / kCallBytes + 1;
 }
 
 // Returns a window with which several thousand streams fit into the account for requests, if that is large enough.
-int32_t StreamWindowBytes(const MemoryBudget& memory) {
-  return static_cast<int32_t>(
-      std::clamp<size_t>(memory.scale(Account::kRequests) / 8192, MemoryBudget::kAllowanceBytes, kStreamWindowBytes));
+int32_t StreamWindowBytes(const runtime::MemoryBudget& memory) {
+  return static_cast<int32_t>(std::clamp<size_t>(memory.scale(runtime::Account::kRequests) / 8192,
+                                                 runtime::MemoryBudget::kAllowanceBytes, kStreamWindowBytes));
 }
 
 uint8_t* Bytes(std::string_view text) {
@@ -112,7 +112,7 @@ struct Http2Session::Callbacks {
   static int OnBeginHeaders(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
     Of(user).within_headers_ = true;
     Of(user).charge_.Set(Of(user).GrownBytes());
-    Of(user).headers_begin_bytes_ = Of(user).holder_->held(Account::kRequests);
+    Of(user).headers_begin_bytes_ = Of(user).holder_->held(runtime::Account::kRequests);
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;
     Http2Session& self = Of(user);
     // nghttp2 accepts streams until the final GOAWAY has left its queue, and then closes those that it does not cover.
@@ -258,9 +258,9 @@ struct Http2Session::Callbacks {
   }
 };
 
-Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, ConnectionTurns& turns,
-                           std::string peer_address, std::string peer_name, PortKind port,
-                           std::function<void()> wants_send)
+Http2Session::Http2Session(HttpService& service, std::shared_ptr<runtime::MemoryHolder> holder,
+                           runtime::ConnectionTurns& turns, std::string peer_address, std::string peer_name,
+                           runtime::PortKind port, std::function<void()> wants_send)
     : service_(service),
       holder_(std::move(holder)),
       turns_(turns),
@@ -271,8 +271,8 @@ Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> h
       peer_name_(std::move(peer_name)),
       port_(port),
       wants_send_(std::move(wants_send)),
-      state_charge_(holder_, Account::kConnections),
-      charge_(holder_, Account::kRequests),
+      state_charge_(holder_, runtime::Account::kConnections),
+      charge_(holder_, runtime::Account::kRequests),
       probed_micros_(service.clock.ReadMonotonic().micros),
       deadline_timer_(service.scheduler),
       page_turn_timer_(service.scheduler),
@@ -323,7 +323,8 @@ absl::Status Http2Session::Receive(std::string_view bytes) {
   charge_.Set(GrownBytes());
   WantSend();
   // A call can be refused once its headers are complete. Until then only closing the connection frees their memory.
-  if (within_headers_ && holder_->held(Account::kRequests) > headers_begin_bytes_ + MemoryBudget::kAllowanceBytes &&
+  if (within_headers_ &&
+      holder_->held(runtime::Account::kRequests) > headers_begin_bytes_ + runtime::MemoryBudget::kAllowanceBytes &&
       !charge_.Admits(0)) {
     nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
     return absl::ResourceExhaustedError(kRequestRefused);
@@ -434,12 +435,13 @@ bool Http2Session::HasCallThatAwaitsMemory() const {
 // A flood stays in the socket while the connection can go on without further input. That is so if the services have
 // some of its calls, or if one waits for memory. Before the client knows its window, the latter can still send data.
 bool Http2Session::wants_read() const {
-  const MemoryBudget& memory = holder_->budget();
-  const bool is_nearly_full = memory.room(Account::kRequests) < memory.scale(Account::kRequests) / 4;
-  const bool is_flooding =
-      (delivered_ > 0 && holder_->is_congested(Account::kRequests)) || (is_nearly_full && HasCallThatAwaitsMemory());
-  const bool needs_input = holder_->is_receiving() || holder_->is_congested(Account::kResponses) ||
-                           holder_->held_by_streams(Account::kResponses) > MemoryBudget::kAllowanceBytes;
+  const runtime::MemoryBudget& memory = holder_->budget();
+  const bool is_nearly_full = memory.room(runtime::Account::kRequests) < memory.scale(runtime::Account::kRequests) / 4;
+  const bool is_flooding = (delivered_ > 0 && holder_->is_congested(runtime::Account::kRequests)) ||
+                           (is_nearly_full && HasCallThatAwaitsMemory());
+  const bool needs_input =
+      holder_->is_receiving() || holder_->is_congested(runtime::Account::kResponses) ||
+      holder_->held_by_streams(runtime::Account::kResponses) > runtime::MemoryBudget::kAllowanceBytes;
   return (needs_input || !is_flooding) && nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax;
 }
 
@@ -515,9 +517,9 @@ size_t Http2Session::SendWindow(const Http2Call& call) const {
   return static_cast<size_t>(std::max(0, nghttp2_session_get_stream_remote_window_size(session_, call.id())));
 }
 
-const std::shared_ptr<MemoryHolder>& Http2Session::uploads() {
+const std::shared_ptr<runtime::MemoryHolder>& Http2Session::uploads() {
   if (uploads_ != nullptr && !uploads_->is_evicted()) return uploads_;
-  return uploads_ = std::make_shared<MemoryHolder>(holder_, [this] {
+  return uploads_ = std::make_shared<runtime::MemoryHolder>(holder_, [this] {
            for (const auto& [id, call] : calls_) call->RefuseUpload();
          });
 }
@@ -550,4 +552,4 @@ void Http2Session::WantSend() {
   wants_send_();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

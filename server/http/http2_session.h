@@ -29,13 +29,14 @@
 
 struct nghttp2_session;
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Http2Session {
  public:
   // `wants_send` is called when there may be something to Produce, once until it has been asked for.
-  Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, ConnectionTurns& turns,
-               std::string peer_address, std::string peer_name, PortKind port, std::function<void()> wants_send);
+  Http2Session(HttpService& service, std::shared_ptr<runtime::MemoryHolder> holder, runtime::ConnectionTurns& turns,
+               std::string peer_address, std::string peer_name, runtime::PortKind port,
+               std::function<void()> wants_send);
   // Ends the calls.
   ~Http2Session();
   Http2Session(const Http2Session&) = delete;
@@ -61,18 +62,18 @@ class Http2Session {
 
   // ---- For its calls.
   HttpService& service() const { return service_; }
-  const std::shared_ptr<MemoryHolder>& holder() const { return holder_; }
+  const std::shared_ptr<runtime::MemoryHolder>& holder() const { return holder_; }
   // Returns the holder of the large requests that are arriving. They are judged together, because a client may send
   // them one after the other.
-  const std::shared_ptr<MemoryHolder>& uploads();
+  const std::shared_ptr<runtime::MemoryHolder>& uploads();
   // Records that the request of a call waits for memory.
   void OnAwaitsMemory(int32_t id) { awaiting_memory_.insert(id); }
-  ConnectionTurns::Seat& seat() { return seat_; }
+  runtime::ConnectionTurns::Seat& seat() { return seat_; }
   // Returns how much a client may send on a stream before memory is reserved for its request.
   int32_t stream_window_bytes() const { return stream_window_bytes_; }
   const std::string& peer_address() const { return peer_address_; }
   const std::string& peer_name() const { return peer_name_; }
-  PortKind port() const { return port_; }
+  runtime::PortKind port() const { return port_; }
   void SendHeaders(Http2Call& call);
   void SendStatusOnly(Http2Call& call);
   void SendPageHeaders(Http2Call& call, const HttpResponse& response, size_t body_bytes);
@@ -114,19 +115,19 @@ class Http2Session {
   size_t GrownBytes() const { return library_bytes_ > initial_bytes_ ? library_bytes_ - initial_bytes_ : 0; }
 
   HttpService& service_;
-  const std::shared_ptr<MemoryHolder> holder_;
-  ConnectionTurns& turns_;
-  ConnectionTurns::Seat seat_;
-  std::shared_ptr<MemoryHolder> uploads_;
+  const std::shared_ptr<runtime::MemoryHolder> holder_;
+  runtime::ConnectionTurns& turns_;
+  runtime::ConnectionTurns::Seat seat_;
+  std::shared_ptr<runtime::MemoryHolder> uploads_;
   const int32_t stream_window_bytes_;
   const size_t calls_that_fit_;
   const std::string peer_address_;
   const std::string peer_name_;
-  const PortKind port_;
+  const runtime::PortKind port_;
   const std::function<void()> wants_send_;
   nghttp2_session* session_ = nullptr;
-  MemoryCharge state_charge_;
-  MemoryCharge charge_;           // What nghttp2 holds beyond initial_bytes_.
+  runtime::MemoryCharge state_charge_;
+  runtime::MemoryCharge charge_;  // What nghttp2 holds beyond initial_bytes_.
   size_t library_bytes_ = 0;      // What nghttp2 has allocated for this session.
   size_t initial_bytes_ = 0;      // The same when the session was new.
   std::optional<size_t> window_;  // The client may have this many calls open beside the lasting ones.
@@ -154,12 +155,12 @@ class Http2Session {
   mutable std::set<int32_t> awaiting_memory_;  // These of `calls_` have waited for memory, and may still do so.
   std::vector<std::shared_ptr<Http2Call>> progressed_;
   std::vector<std::shared_ptr<Http2Call>> closed_;  // To be let go at the end of the turn.
-  Timer deadline_timer_;
+  runtime::Timer deadline_timer_;
   int64_t next_check_micros_ = 0;  // This is when deadline_timer_ fires.
-  Timer page_turn_timer_;
-  Timer shutdown_timer_;  // The timer is set from the first GOAWAY until the final one.
+  runtime::Timer page_turn_timer_;
+  runtime::Timer shutdown_timer_;  // The timer is set from the first GOAWAY until the final one.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP2_SESSION_H_

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request, PortKind port) {
+HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request, runtime::PortKind port) {
   HttpAccess access;
   if (!options.access.AllowsHost(request.host, port)) {
     access.answer = {
@@ -20,4 +20,4 @@ HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request, P
   return access;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

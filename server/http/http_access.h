@@ -11,7 +11,7 @@
 
 #include "server/http/http_options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct HttpAccess {
   // Holds a refusal, or the response to a CORS preflight (OPTIONS). If it is unset, the request goes to its handler.
@@ -19,7 +19,7 @@ struct HttpAccess {
   // Holds the origin that may read the response ("*" for all). If it is empty, no CORS headers are sent.
   std::string allowed_origin;
 };
-HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request, PortKind port);
+HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request, runtime::PortKind port);
 
 inline constexpr const char* kForeignOrigin =
     "This server refuses requests from web pages. Add the value of the Origin header to --cors, or send no such "
@@ -31,6 +31,6 @@ inline constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kA
     {{"access-control-allow-methods", "POST, GET, OPTIONS, PUT, DELETE"},
      {"access-control-allow-headers", "accept, content-type, authorization"}}};
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP_ACCESS_H_

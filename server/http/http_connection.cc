@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -11,9 +11,9 @@ constexpr size_t kPieceBytes = 64 << 10;
 
 }  // namespace
 
-HttpConnection::HttpConnection(HttpService& service, const std::shared_ptr<MemoryBudget>& memory,
-                               ConnectionTurns& turns, std::unique_ptr<Connection> connection, PortKind port,
-                               std::span<char> space, std::function<void()> wants_send,
+HttpConnection::HttpConnection(HttpService& service, const std::shared_ptr<runtime::MemoryBudget>& memory,
+                               runtime::ConnectionTurns& turns, std::unique_ptr<runtime::Connection> connection,
+                               runtime::PortKind port, std::span<char> space, std::function<void()> wants_send,
                                std::function<void(const absl::Status&)> ended)
     : service_(service),
       connection_(std::move(connection)),
@@ -22,12 +22,13 @@ HttpConnection::HttpConnection(HttpService& service, const std::shared_ptr<Memor
       wants_send_(std::move(wants_send)),
       ended_(std::move(ended)),
       turns_(turns),
-      holder_(std::make_shared<MemoryHolder>(memory, [this] { Evict(); })),
-      state_charge_(holder_, Account::kConnections),
-      charge_(holder_, Account::kResponses),
+      holder_(std::make_shared<runtime::MemoryHolder>(memory, [this] { Evict(); })),
+      state_charge_(holder_, runtime::Account::kConnections),
+      charge_(holder_, runtime::Account::kResponses),
       heard_micros_(service.clock.ReadMonotonic().micros) {
   ++service_.counters.connections;
-  state_charge_.Set(MemoryBudget::kConnectionBytes + (port == PortKind::kEncrypted ? MemoryBudget::kTlsBytes : 0));
+  state_charge_.Set(runtime::MemoryBudget::kConnectionBytes +
+                    (port == runtime::PortKind::kEncrypted ? runtime::MemoryBudget::kTlsBytes : 0));
   connection_->SetHandler(*this);
 }
 
@@ -45,7 +46,8 @@ HttpConnection::~HttpConnection() {
 std::span<char> HttpConnection::SpaceForBytes() {
   constexpr size_t kGrowth = 64;
   if (http2_ == nullptr || holder_->is_receiving()) return space_;
-  const size_t room = std::max(holder_->budget().room(Account::kRequests) / 2, MemoryBudget::kAllowanceBytes);
+  const size_t room =
+      std::max(holder_->budget().room(runtime::Account::kRequests) / 2, runtime::MemoryBudget::kAllowanceBytes);
   return space_.first(std::min(space_.size(), room / kGrowth));
 }
 
@@ -101,7 +103,7 @@ void HttpConnection::Send() {
     if (out.empty()) break;
     service_.counters.sent_bytes += out.size();
     holder_->RecordTransfer(out.size());
-    std::vector<SharedBytes> parts;
+    std::vector<runtime::SharedBytes> parts;
     parts.emplace_back(std::move(out));
     connection_->Write(std::move(parts));
   }
@@ -117,7 +119,7 @@ void HttpConnection::UpdateBackpressure() {
   if (http2_ != nullptr) {
     // If only HTTP/2 flow control holds responses back, reading must go on: the window updates arrive that way.
     const bool is_blocked = unsent >= service_.options.unsent_bytes_max;
-    wants_read = http2_->wants_read() && !(is_blocked && holder_->is_congested(Account::kResponses));
+    wants_read = http2_->wants_read() && !(is_blocked && holder_->is_congested(runtime::Account::kResponses));
   }
   connection_->SetReadPaused(!wants_read);
 }
@@ -202,4 +204,4 @@ void HttpConnection::End(const absl::Status& why) {
   ended_(why);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -18,15 +18,16 @@
 #include "server/http/http1_session.h"
 #include "server/http/http2_session.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class HttpConnection final : public ConnectionHandler {
+class HttpConnection final : public runtime::ConnectionHandler {
  public:
   // `wants_send`: Send shall be called at the end of the turn. `ended`: there is no more use for this object, which may
   // be ended once that call has returned.
-  HttpConnection(HttpService& service, const std::shared_ptr<MemoryBudget>& memory, ConnectionTurns& turns,
-                 std::unique_ptr<Connection> connection, PortKind port, std::span<char> space,
-                 std::function<void()> wants_send, std::function<void(const absl::Status&)> ended);
+  HttpConnection(HttpService& service, const std::shared_ptr<runtime::MemoryBudget>& memory,
+                 runtime::ConnectionTurns& turns, std::unique_ptr<runtime::Connection> connection,
+                 runtime::PortKind port, std::span<char> space, std::function<void()> wants_send,
+                 std::function<void(const absl::Status&)> ended);
   ~HttpConnection() override;
 
   // Hands what there is to the network.
@@ -71,15 +72,15 @@ class HttpConnection final : public ConnectionHandler {
   void UpdateBackpressure();
 
   HttpService& service_;
-  const std::unique_ptr<Connection> connection_;
-  const PortKind port_;
+  const std::unique_ptr<runtime::Connection> connection_;
+  const runtime::PortKind port_;
   const std::span<char> space_;
   const std::function<void()> wants_send_;
   const std::function<void(const absl::Status&)> ended_;
-  ConnectionTurns& turns_;
-  const std::shared_ptr<MemoryHolder> holder_;
-  MemoryCharge state_charge_;
-  MemoryCharge charge_;    // The bytes that connection_ has not sent.
+  runtime::ConnectionTurns& turns_;
+  const std::shared_ptr<runtime::MemoryHolder> holder_;
+  runtime::MemoryCharge state_charge_;
+  runtime::MemoryCharge charge_;  // The bytes that connection_ has not sent.
   std::string beginning_;  // Until it is known what is spoken.
   std::unique_ptr<Http2Session> http2_;
   std::unique_ptr<Http1Session> http1_;
@@ -94,6 +95,6 @@ class HttpConnection final : public ConnectionHandler {
   std::optional<int64_t> used_micros_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP_CONNECTION_H_

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr Http1Parser::Limits kLimits = {.head_bytes_max = 16 << 10, .body_bytes_max = 16 << 20};
@@ -14,8 +14,8 @@ constexpr size_t kReasonBytesMax = 500;  // Of an answer that is a refusal.
 
 }  // namespace
 
-HttpGet::HttpGet(Scheduler& scheduler, Network& network, const std::string& address, const std::string& path,
-                 int64_t timeout_micros, Done done)
+HttpGet::HttpGet(runtime::Scheduler& scheduler, runtime::Network& network, const std::string& address,
+                 const std::string& path, int64_t timeout_micros, Done done)
     : scheduler_(scheduler),
       address_(address),
       path_(path),
@@ -35,7 +35,7 @@ void HttpGet::RestartTimeout() {
 
 void HttpGet::OnConnected() {
   RestartTimeout();
-  std::vector<SharedBytes> request;
+  std::vector<runtime::SharedBytes> request;
   request.emplace_back(absl::StrCat("GET ", path_, " HTTP/1.1\r\nHost: ", address_, "\r\nConnection: close\r\n\r\n"));
   connection_->Write(std::move(request));
 }
@@ -75,4 +75,4 @@ void HttpGet::End(absl::StatusOr<std::string> result) {
   scheduler_.RunAfter(0, lifetime_.Guard([done, result = std::move(result)] { done(result); }));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

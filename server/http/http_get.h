@@ -14,16 +14,16 @@
 #include "runtime/network.h"
 #include "server/http/http1_parser.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class HttpGet final : private ConnectionHandler {
+class HttpGet final : private runtime::ConnectionHandler {
  public:
   // The body of a response of status 200. Errors: Unavailable, DeadlineExceeded.
   using Done = std::function<void(absl::StatusOr<std::string>)>;
 
   // Asks `address` for `path`. `done` hears of the end, later and once; ending this object before is the end of it.
   // Connecting may take `timeout_micros`, and so may each further part of the response.
-  HttpGet(Scheduler& scheduler, Network& network, const std::string& address, const std::string& path,
+  HttpGet(runtime::Scheduler& scheduler, runtime::Network& network, const std::string& address, const std::string& path,
           int64_t timeout_micros, Done done);
   ~HttpGet() override { lifetime_.End(); }
 
@@ -37,19 +37,19 @@ class HttpGet final : private ConnectionHandler {
   void OnResponse();
   void End(absl::StatusOr<std::string> result);
 
-  Scheduler& scheduler_;
+  runtime::Scheduler& scheduler_;
   const std::string address_;
   const std::string path_;
   const int64_t timeout_micros_;
   Done done_;
-  Timer timeout_;
-  Lifetime lifetime_;
-  std::unique_ptr<Connection> connection_;
+  runtime::Timer timeout_;
+  runtime::Lifetime lifetime_;
+  std::unique_ptr<runtime::Connection> connection_;
   std::array<char, 16384> space_{};
   std::string received_;  // The bytes that parser_ has not consumed.
   const std::unique_ptr<Http1Parser> parser_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP_GET_H_

@@ -20,7 +20,7 @@
 #include "server/rpc/congestion.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct HttpOptions {
   size_t message_bytes_max = 2 << 20;  // One request. [gRPC: RESOURCE_EXHAUSTED beyond]
@@ -31,7 +31,7 @@ struct HttpOptions {
   size_t body_bytes_max = 4 << 20;   // Of a request for a page.
   // The server charges its buffers to this budget. Without one, it has a budget of its own with the next two limits,
   // whose defaults suit a port that serves only pages.
-  std::shared_ptr<MemoryBudget> memory;
+  std::shared_ptr<runtime::MemoryBudget> memory;
   size_t buffer_bytes_max = 32 << 20;
   size_t oversize_bytes_max = 16 << 20;
   // Beyond this number, or if the budget has no room, a new connection replaces the one that has been silent longest,
@@ -39,7 +39,7 @@ struct HttpOptions {
   size_t connections_max = 32;
   // Receiving a call counts as taking this much longer. It gives calls a cost on a simulated clock.
   int64_t call_micros = 0;
-  WebAccess access;
+  runtime::WebAccess access;
   int64_t keepalive_interval_micros = 7'200'000'000;
   int64_t keepalive_timeout_micros = 20'000'000;
   // A connection that speaks HTTP/1.1, or has not said what it speaks, is closed after so long without a byte or a
@@ -79,7 +79,7 @@ struct HttpCounters {
     uint64_t received_messages = 0;
     uint64_t sent_messages = 0;
     std::array<uint64_t, 17> ended{};  // By code.
-    Durations took;
+    runtime::Durations took;
   };
   std::map<std::string, Method, std::less<>> methods;
 
@@ -106,14 +106,14 @@ struct HttpCounters {
 
 // Everything outlives the connections.
 struct HttpService {
-  const Clock& clock;
-  Scheduler& scheduler;
+  const runtime::Clock& clock;
+  runtime::Scheduler& scheduler;
   const RpcMethods& methods;
   const HttpPages pages;  // May be null: none.
   const HttpOptions options;
   HttpCounters counters;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP_OPTIONS_H_

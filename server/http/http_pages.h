@@ -11,8 +11,10 @@
 #include <utility>
 
 namespace lockstep::runtime {
-
 class MemoryHolder;
+}  // namespace lockstep::runtime
+
+namespace lockstep::server {
 
 struct HttpRequest {
   std::string method;         // GET, HEAD, POST or OPTIONS.
@@ -50,9 +52,9 @@ class HttpReply {
   // Returns the connection, to which a handler charges what it buffers for this request, or null. The request's body
   // stays charged until the first piece of the answer. The handler must release its charges before it sends the last
   // piece, or when the client goes away.
-  virtual std::shared_ptr<MemoryHolder> holder() const { return nullptr; }
+  virtual std::shared_ptr<runtime::MemoryHolder> holder() const { return nullptr; }
   // Returns the holder of what only the client can free by reading. That is the request's stream, if it has one.
-  virtual std::shared_ptr<MemoryHolder> output_holder() { return holder(); }
+  virtual std::shared_ptr<runtime::MemoryHolder> output_holder() { return holder(); }
 
   // Completes the handshake of a request with `is_websocket`. Afterwards Respond sends each body that is not empty as
   // one text message, and the last piece closes the WebSocket.
@@ -87,6 +89,6 @@ class HttpReply {
 
 using HttpPages = std::function<void(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply)>;
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP_PAGES_H_

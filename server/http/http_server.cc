@@ -3,18 +3,18 @@
 #include <algorithm>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // One read takes at most this much from a client, so that a flooding one soon yields to the others and to Raft.
 constexpr size_t kSpaceBytes = 4 << 10;
 constexpr int64_t kSendMicrosMax = 2'000;
 
-std::shared_ptr<MemoryBudget> BudgetOf(const HttpService& service) {
+std::shared_ptr<runtime::MemoryBudget> BudgetOf(const HttpService& service) {
   const HttpOptions& options = service.options;
   if (options.memory != nullptr) return options.memory;
-  return std::make_shared<MemoryBudget>(service.scheduler,
-                                        MemoryLimits::ForBuffers(options.buffer_bytes_max, options.oversize_bytes_max));
+  return std::make_shared<runtime::MemoryBudget>(
+      service.scheduler, runtime::MemoryLimits::ForBuffers(options.buffer_bytes_max, options.oversize_bytes_max));
 }
 
 }  // namespace
@@ -36,17 +36,18 @@ HttpServer::~HttpServer() {
   std::exchange(connections_, {});
 }
 
-absl::StatusOr<std::string> HttpServer::Listen(Network& network, const std::string& address, bool encrypted) {
+absl::StatusOr<std::string> HttpServer::Listen(runtime::Network& network, const std::string& address, bool encrypted) {
   // Only the listener knows what a name in `address` stands for.
-  auto listener = network.Listen(address, [this, encrypted, at = listeners_.size()](std::unique_ptr<Connection> made) {
-    if (!shutdown_) Accept(std::move(made), PortKindOf(listeners_[at]->address(), encrypted));
-  });
+  auto listener =
+      network.Listen(address, [this, encrypted, at = listeners_.size()](std::unique_ptr<runtime::Connection> made) {
+        if (!shutdown_) Accept(std::move(made), runtime::PortKindOf(listeners_[at]->address(), encrypted));
+      });
   if (!listener.ok()) return listener.status();
   listeners_.push_back(*std::move(listener));
   return listeners_.back()->address();
 }
 
-void HttpServer::Accept(std::unique_ptr<Connection> connection, PortKind port) {
+void HttpServer::Accept(std::unique_ptr<runtime::Connection> connection, runtime::PortKind port) {
   if (shutdown_) return;
   MakeRoomForConnection();
   const uint64_t number = next_number_++;
@@ -113,4 +114,4 @@ void HttpServer::KeepAlive() {
   keepalive_timer_.Set(std::max<int64_t>(step, 100'000), [this] { KeepAlive(); });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -20,7 +20,7 @@
 #include "server/http/http_connection.h"
 #include "server/http/http_options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class HttpServer {
  public:
@@ -33,16 +33,16 @@ class HttpServer {
 
   // Begins to listen; returns the address, with the port that was chosen. `encrypted`: the network lets nobody speak in
   // the clear. Errors: those of the address.
-  absl::StatusOr<std::string> Listen(Network& network, const std::string& address, bool encrypted = false);
+  absl::StatusOr<std::string> Listen(runtime::Network& network, const std::string& address, bool encrypted = false);
   // Serves a connection that was accepted elsewhere.
-  void Accept(std::unique_ptr<Connection> connection, PortKind port = PortKind::kNetwork);
+  void Accept(std::unique_ptr<runtime::Connection> connection, runtime::PortKind port = runtime::PortKind::kNetwork);
 
   // Closes connections that nobody has used for `idle_micros`: others need them more.
   void LeaveIdle(int64_t idle_micros);
   // Takes no more connections or calls, and tells the clients.
   void Shutdown();
   size_t connections() const { return connections_.size(); }
-  const MemoryBudget& memory() const { return *memory_; }
+  const runtime::MemoryBudget& memory() const { return *memory_; }
   // Returns the number of connections whose calls are held back in their clients.
   size_t limited_connections() const { return turns_.limited(); }
 
@@ -55,19 +55,19 @@ class HttpServer {
 
   HttpService& service_;
   const std::function<void(const absl::Status&)> trouble_;
-  Lifetime lifetime_;
-  const std::shared_ptr<MemoryBudget> memory_;
-  ConnectionTurns turns_;
+  runtime::Lifetime lifetime_;
+  const std::shared_ptr<runtime::MemoryBudget> memory_;
+  runtime::ConnectionTurns turns_;
   std::vector<char> space_;  // Where bytes arrive: they are taken at once, so all connections share it.
-  std::vector<std::unique_ptr<Listener>> listeners_;
+  std::vector<std::unique_ptr<runtime::Listener>> listeners_;
   std::map<uint64_t, std::unique_ptr<HttpConnection>> connections_;
   uint64_t next_number_ = 1;
   bool shutdown_ = false;
   std::deque<uint64_t> to_send_;
-  Timer send_timer_;
-  Timer keepalive_timer_;
+  runtime::Timer send_timer_;
+  runtime::Timer keepalive_timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_HTTP_SERVER_H_

@@ -13,7 +13,7 @@
 #include "server/http/http_access.h"
 #include "server/http/testing/test_client.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kMessageMax = 4 << 20;
@@ -80,7 +80,7 @@ class HttpServerTest : public testing::Test {
     return pipe.Read();
   }
 
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   RpcMethods methods;
   RpcMetadata metadata;
   std::vector<std::string> log;
@@ -136,13 +136,13 @@ TEST_F(HttpServerTest, AServerIsNamedAsItsClientsLike) {
 
 TEST_F(HttpServerTest, RefusalsThatAClientDoesNotReadHoldNoMemory) {
   constexpr size_t kBufferBytes = 256 << 10;
-  HttpService small{
-      .clock = clock,
-      .scheduler = clock,
-      .methods = methods,
-      .pages = service.pages,
-      .options = {.memory = std::make_shared<MemoryBudget>(clock, MemoryLimits::ForBuffers(kBufferBytes, 0))},
-      .counters = {}};
+  HttpService small{.clock = clock,
+                    .scheduler = clock,
+                    .methods = methods,
+                    .pages = service.pages,
+                    .options = {.memory = std::make_shared<runtime::MemoryBudget>(
+                                    clock, runtime::MemoryLimits::ForBuffers(kBufferBytes, 0))},
+                    .counters = {}};
   HttpServer flooded(small);
   TestPipe pipe(flooded);
   pipe.Write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
@@ -155,18 +155,18 @@ TEST_F(HttpServerTest, RefusalsThatAClientDoesNotReadHoldNoMemory) {
   }
   EXPECT_FALSE(pipe.closed());
   EXPECT_GT(small.options.memory->refusals(), 0);
-  EXPECT_LT(small.options.memory->used(Account::kRequests), kBufferBytes / 2);
+  EXPECT_LT(small.options.memory->used(runtime::Account::kRequests), kBufferBytes / 2);
 }
 
 TEST_F(HttpServerTest, ACallIsNotRefusedBecauseOthersHaveFilledTheAccountSinceTheLastRead) {
-  const auto memory = std::make_shared<MemoryBudget>(clock, MemoryLimits::ForBuffers(1 << 20, 0));
+  const auto memory = std::make_shared<runtime::MemoryBudget>(clock, runtime::MemoryLimits::ForBuffers(1 << 20, 0));
   HttpService small{.clock = clock, .scheduler = clock, .methods = methods, .options = {.memory = memory}};
   HttpServer flooded(small);
   TestClient client(flooded);
   for (int i = 0; i < 40; ++i) client.Call("/test.Echo/Later", "");
   Run(client);
-  MemoryCharge others(memory, Account::kRequests);
-  others.Set(memory->room(Account::kRequests));
+  runtime::MemoryCharge others(memory, runtime::Account::kRequests);
+  others.Set(memory->room(runtime::Account::kRequests));
   ASSERT_FALSE(client.pipe().is_read_paused());
   client.Call("/test.Echo/Later", "");
   Run(client);
@@ -642,10 +642,10 @@ TEST_F(HttpServerTest, ACancelledCallStaysChargedUntilItsServiceDropsIt) {
   Run(client);
   clock.Advance(1'000'000);
   EXPECT_TRUE(kept.at(0)->ended());
-  EXPECT_GT(server.memory().used(Account::kRequests), 400'000u);
+  EXPECT_GT(server.memory().used(runtime::Account::kRequests), 400'000u);
   kept.clear();
   clock.Advance(1'000'000);
-  EXPECT_LT(server.memory().used(Account::kRequests), MemoryBudget::kAllowanceBytes);
+  EXPECT_LT(server.memory().used(runtime::Account::kRequests), runtime::MemoryBudget::kAllowanceBytes);
 }
 
 TEST_F(HttpServerTest, RequestsWaitForAClientThatDoesNotReadAndAreAllAnsweredOnceItDoes) {
@@ -670,7 +670,7 @@ TEST(HttpAccessTest, OnlyAnAllowedPageGetsCorsHeaders) {
   HttpOptions options{.access = {.origins = {"http://a"}}};
   const auto check = [&options](const char* method, const char* host, const char* origin) {
     const HttpAccess access =
-        CheckAccess(options, {.method = method, .host = host, .origin = origin}, PortKind::kLoopback);
+        CheckAccess(options, {.method = method, .host = host, .origin = origin}, runtime::PortKind::kLoopback);
     return (access.answer.has_value() ? std::to_string(access.answer->status) : "served") + " " + access.allowed_origin;
   };
   EXPECT_EQ(check("GET", "localhost", ""), "served ");
@@ -911,7 +911,7 @@ TEST_F(HttpServerTest, LargeRequestsOfOneConnectionWaitInTheClientAndAreAllServe
   for (size_t answered = 0; answered < 50; ++answered) {
     Run(client);
     ASSERT_GT(kept.size(), answered);
-    EXPECT_LE(small.memory().used(Account::kRequests), 4u << 20);
+    EXPECT_LE(small.memory().used(runtime::Account::kRequests), 4u << 20);
     std::exchange(kept[answered], nullptr)->Reply("");
   }
   EXPECT_EQ(small.memory().refusals(), 0u);
@@ -951,4 +951,4 @@ TEST_F(HttpServerTest, DamagedBytesDoNoHarm) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

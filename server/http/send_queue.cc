@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Small writes share a block of about this size. A block is freed only when all of it has been read.
@@ -58,4 +58,4 @@ void SendQueue::Clear() {
   read_ = size_ = sealed_capacity_ = 0;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class SendQueue {
  public:
@@ -37,6 +37,6 @@ class SendQueue {
   size_t sealed_capacity_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_SEND_QUEUE_H_

@@ -9,7 +9,7 @@
 
 #include "runtime/lifetime.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kTellingBytes = 4;
@@ -18,18 +18,18 @@ constexpr int64_t kFirstBytesMicros = 5'000'000;
 constexpr size_t kWaitingMax = 64;
 
 // A connection of which some bytes have been read already: they come first.
-class BegunConnection final : public Connection, private ConnectionHandler {
+class BegunConnection final : public runtime::Connection, private runtime::ConnectionHandler {
  public:
-  BegunConnection(Scheduler& scheduler, std::unique_ptr<Connection> below, std::string begun)
+  BegunConnection(runtime::Scheduler& scheduler, std::unique_ptr<runtime::Connection> below, std::string begun)
       : scheduler_(scheduler), below_(std::move(below)), begun_(std::move(begun)) {}
   ~BegunConnection() override { lifetime_.End(); }
 
-  void SetHandler(ConnectionHandler& handler) override {
+  void SetHandler(runtime::ConnectionHandler& handler) override {
     handler_ = &handler;
     below_->SetHandler(*this);
     scheduler_.RunAfter(0, lifetime_.Guard([this] { HandOverBegun(); }));
   }
-  void Write(std::vector<SharedBytes> parts) override { below_->Write(std::move(parts)); }
+  void Write(std::vector<runtime::SharedBytes> parts) override { below_->Write(std::move(parts)); }
   size_t unsent_bytes() const override { return below_->unsent_bytes(); }
   void SetReadPaused(bool paused) override { below_->SetReadPaused(paused); }
   std::string peer_name() const override { return below_->peer_name(); }
@@ -66,26 +66,27 @@ class BegunConnection final : public Connection, private ConnectionHandler {
     handler_->OnClosed(why);
   }
 
-  Scheduler& scheduler_;
-  const std::unique_ptr<Connection> below_;
-  Lifetime lifetime_;
-  ConnectionHandler* handler_ = nullptr;
+  runtime::Scheduler& scheduler_;
+  const std::unique_ptr<runtime::Connection> below_;
+  runtime::Lifetime lifetime_;
+  runtime::ConnectionHandler* handler_ = nullptr;
   std::string begun_;
   std::array<char, 4096> space_{};
 };
 
-class SharedPortListener final : public Listener {
+class SharedPortListener final : public runtime::Listener {
  public:
-  SharedPortListener(Scheduler& scheduler, SharedPortNetwork::ChooseServer choose, Network::Accept accept)
+  SharedPortListener(runtime::Scheduler& scheduler, SharedPortNetwork::ChooseServer choose,
+                     runtime::Network::Accept accept)
       : scheduler_(scheduler), choose_(std::move(choose)), accept_(std::move(accept)) {}
   ~SharedPortListener() override { lifetime_.End(); }
   std::string address() const override { return below_->address(); }
-  void SetBelow(std::unique_ptr<Listener> below, bool is_encrypted) {
+  void SetBelow(std::unique_ptr<runtime::Listener> below, bool is_encrypted) {
     below_ = std::move(below);
-    port_ = PortKindOf(below_->address(), is_encrypted);
+    port_ = runtime::PortKindOf(below_->address(), is_encrypted);
   }
 
-  void Take(std::unique_ptr<Connection> connection) {
+  void Take(std::unique_ptr<runtime::Connection> connection) {
     if (waiting_.size() >= kWaitingMax) Decide(waiting_.begin()->first);
     const uint64_t number = next_number_++;
     waiting_[number] = std::make_unique<Waiting>(*this, number, std::move(connection));
@@ -94,9 +95,9 @@ class SharedPortListener final : public Listener {
 
  private:
   // A connection of which it is not known yet what it speaks.
-  class Waiting final : public ConnectionHandler {
+  class Waiting final : public runtime::ConnectionHandler {
    public:
-    Waiting(SharedPortListener& listener, uint64_t number, std::unique_ptr<Connection> connection)
+    Waiting(SharedPortListener& listener, uint64_t number, std::unique_ptr<runtime::Connection> connection)
         : listener_(listener), number_(number), connection_(std::move(connection)) {
       connection_->SetHandler(*this);
     }
@@ -109,13 +110,13 @@ class SharedPortListener final : public Listener {
     void OnProgress() override {}
     void OnClosed(const absl::Status&) override { listener_.DecideSoon(number_); }
 
-    std::unique_ptr<Connection> TakeConnection() { return std::move(connection_); }
+    std::unique_ptr<runtime::Connection> TakeConnection() { return std::move(connection_); }
     const std::string& begun() const { return begun_; }
 
    private:
     SharedPortListener& listener_;
     const uint64_t number_;
-    std::unique_ptr<Connection> connection_;
+    std::unique_ptr<runtime::Connection> connection_;
     std::string begun_;
     std::array<char, 4096> space_{};
   };
@@ -139,21 +140,22 @@ class SharedPortListener final : public Listener {
     accept_(std::move(connection));
   }
 
-  Scheduler& scheduler_;
+  runtime::Scheduler& scheduler_;
   const SharedPortNetwork::ChooseServer choose_;
-  const Network::Accept accept_;
-  Lifetime lifetime_;
-  std::unique_ptr<Listener> below_;
-  PortKind port_ = PortKind::kLoopback;
+  const runtime::Network::Accept accept_;
+  runtime::Lifetime lifetime_;
+  std::unique_ptr<runtime::Listener> below_;
+  runtime::PortKind port_ = runtime::PortKind::kLoopback;
   std::map<uint64_t, std::unique_ptr<Waiting>> waiting_;
   uint64_t next_number_ = 1;
 };
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Listener>> SharedPortNetwork::Listen(const std::string& address, Accept accept) {
+absl::StatusOr<std::unique_ptr<runtime::Listener>> SharedPortNetwork::Listen(const std::string& address,
+                                                                             Accept accept) {
   auto shared = std::make_unique<SharedPortListener>(scheduler_, choose_, std::move(accept));
-  auto below = below_.Listen(address, [target = shared.get()](std::unique_ptr<Connection> connection) {
+  auto below = below_.Listen(address, [target = shared.get()](std::unique_ptr<runtime::Connection> connection) {
     target->Take(std::move(connection));
   });
   if (!below.ok()) return below.status();
@@ -161,4 +163,4 @@ absl::StatusOr<std::unique_ptr<Listener>> SharedPortNetwork::Listen(const std::s
   return shared;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -15,32 +15,33 @@
 #include "runtime/network.h"
 #include "server/http/http_server.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class SharedPortNetwork final : public Network {
+class SharedPortNetwork final : public runtime::Network {
  public:
   // Who answers the HTTP of a connection: that may depend on whom the other side has proved to be.
-  using ChooseServer = std::function<HttpServer&(const Connection& connection)>;
+  using ChooseServer = std::function<HttpServer&(const runtime::Connection& connection)>;
 
   // Everything outlives this object and its listeners. `is_encrypted` says whether `below` uses TLS.
-  SharedPortNetwork(Scheduler& scheduler, Network& below, HttpServer& http)
+  SharedPortNetwork(runtime::Scheduler& scheduler, runtime::Network& below, HttpServer& http)
       : SharedPortNetwork(scheduler, below, /*is_encrypted=*/false,
-                          [&http](const Connection&) -> HttpServer& { return http; }) {}
-  SharedPortNetwork(Scheduler& scheduler, Network& below, bool is_encrypted, ChooseServer choose)
+                          [&http](const runtime::Connection&) -> HttpServer& { return http; }) {}
+  SharedPortNetwork(runtime::Scheduler& scheduler, runtime::Network& below, bool is_encrypted, ChooseServer choose)
       : scheduler_(scheduler), below_(below), is_encrypted_(is_encrypted), choose_(std::move(choose)) {}
 
-  std::unique_ptr<Connection> Connect(const std::string& address, ConnectionHandler& handler) override {
+  std::unique_ptr<runtime::Connection> Connect(const std::string& address,
+                                               runtime::ConnectionHandler& handler) override {
     return below_.Connect(address, handler);
   }
-  absl::StatusOr<std::unique_ptr<Listener>> Listen(const std::string& address, Accept accept) override;
+  absl::StatusOr<std::unique_ptr<runtime::Listener>> Listen(const std::string& address, Accept accept) override;
 
  private:
-  Scheduler& scheduler_;
-  Network& below_;
+  runtime::Scheduler& scheduler_;
+  runtime::Network& below_;
   const bool is_encrypted_;
   const ChooseServer choose_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_SHARED_PORT_H_

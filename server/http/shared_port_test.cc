@@ -10,10 +10,10 @@
 #include "runtime/memory/memory_network.h"
 #include "server/http/http_get.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
-class Collector final : public ConnectionHandler {
+class Collector final : public runtime::ConnectionHandler {
  public:
   void OnConnected() override {}
   std::span<char> SpaceForBytes() override { return space; }
@@ -27,18 +27,18 @@ class Collector final : public ConnectionHandler {
 };
 
 // Pieces of one byte each.
-class SmallPieces final : public LinkFaults {
+class SmallPieces final : public runtime::LinkFaults {
  public:
   std::optional<int64_t> DelayMicros(const std::string&, const std::string&) override { return 10; }
   size_t PieceBytes(size_t) override { return 1; }
 };
 
 TEST(SharedPort, HttpGoesToTheServerAndTheRestToTheListener) {
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   SmallPieces faults;
-  MemoryNetwork network(faults);
-  MemoryHost here(network, clock, "here");
-  MemoryHost there(network, clock, "there");
+  runtime::MemoryNetwork network(faults);
+  runtime::MemoryHost here(network, clock, "here");
+  runtime::MemoryHost there(network, clock, "there");
   RpcMethods methods;
   HttpService service{.clock = clock,
                       .scheduler = clock,
@@ -50,11 +50,11 @@ TEST(SharedPort, HttpGoesToTheServerAndTheRestToTheListener) {
   HttpServer server(service);
   SharedPortNetwork shared(clock, here, server);
   Collector peer;
-  std::unique_ptr<Connection> accepted;
-  const auto listener = shared.Listen("here:1", [&](std::unique_ptr<Connection> connection) {
+  std::unique_ptr<runtime::Connection> accepted;
+  const auto listener = shared.Listen("here:1", [&](std::unique_ptr<runtime::Connection> connection) {
     accepted = std::move(connection);
     accepted->SetHandler(peer);
-    accepted->Write({SharedBytes("welcome")});
+    accepted->Write({runtime::SharedBytes("welcome")});
   });
   ASSERT_TRUE(listener.ok());
 
@@ -65,9 +65,9 @@ TEST(SharedPort, HttpGoesToTheServerAndTheRestToTheListener) {
   Collector silent;
   const auto waits = there.Connect("here:1", silent);
   clock.Advance(1000);
-  asks->Write({SharedBytes("GET /members HTTP/1.1\r\nHost: x\r\n\r\n")});
-  speaks->Write({SharedBytes("GETTING along, and more of it")});
-  waits->Write({SharedBytes("GE")});
+  asks->Write({runtime::SharedBytes("GET /members HTTP/1.1\r\nHost: x\r\n\r\n")});
+  speaks->Write({runtime::SharedBytes("GETTING along, and more of it")});
+  waits->Write({runtime::SharedBytes("GE")});
   clock.Advance(1'000'000);
   EXPECT_NE(browser.received.find("\r\n\r\n/members"), std::string::npos) << browser.received;
   EXPECT_EQ(peer.received, "GETTING along, and more of it");
@@ -78,11 +78,11 @@ TEST(SharedPort, HttpGoesToTheServerAndTheRestToTheListener) {
 }
 
 TEST(HttpGetTest, FetchesAPageOrSaysWhyNot) {
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   SmallPieces faults;
-  MemoryNetwork network(faults);
-  MemoryHost here(network, clock, "here");
-  MemoryHost there(network, clock, "there");
+  runtime::MemoryNetwork network(faults);
+  runtime::MemoryHost here(network, clock, "here");
+  runtime::MemoryHost there(network, clock, "there");
   RpcMethods methods;
   HttpService service{
       .clock = clock,
@@ -110,4 +110,4 @@ TEST(HttpGetTest, FetchesAPageOrSaysWhyNot) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

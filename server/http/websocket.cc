@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/big_endian.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr const char* kHandshakeGuid = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -122,4 +122,4 @@ absl::StatusOr<std::optional<WebSocketReader::Message>> WebSocketReader::Read(st
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 enum class WebSocketOpcode : uint8_t { kContinuation = 0, kText = 1, kBinary = 2, kClose = 8, kPing = 9, kPong = 10 };
 
@@ -70,6 +70,6 @@ class WebSocketReader {
   std::string control_;  // A control frame may arrive between the fragments of a data message.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_WEBSOCKET_H_

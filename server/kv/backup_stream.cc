@@ -39,7 +39,7 @@ void BackupStream::OnMessage(std::string_view message) {
   info_.revision = response.header().revision();
   info_.bytes += bytes;
   tail_ += response.blob();
-  const size_t hashed = tail_.size() - std::min(tail_.size(), runtime::Sha256::kBytes);
+  const size_t hashed = tail_.size() - std::min(tail_.size(), server::Sha256::kBytes);
   digest_.Add(std::string_view(tail_).substr(0, hashed));
   tail_.erase(0, hashed);
   unwritten_bytes_ += bytes;
@@ -55,7 +55,7 @@ void BackupStream::OnWritten(size_t bytes, const absl::Status& status) {
   FinishIfWritten();
 }
 
-void BackupStream::OnEnded(const runtime::RpcStatus& status) {
+void BackupStream::OnEnded(const server::RpcStatus& status) {
   rpc_.reset();
   if (!status.ok()) {
     const auto retry = lifetime_.Guard([this](const absl::Status& login) { login.ok() ? Connect() : Abort(login); });

@@ -18,7 +18,7 @@ namespace lockstep::kv::internal {
 // Appends `bytes` to the backup, and calls `written` in a later task of the scheduler.
 using BackupWriter = std::function<void(std::string bytes, std::function<void(const absl::Status&)> written)>;
 
-class BackupStream final : public Activity, private runtime::RpcHandler {
+class BackupStream final : public Activity, private server::RpcHandler {
  public:
   // `done` reports success once the writer has confirmed every byte. If the stream breaks after data has begun to
   // arrive, the backup fails instead of being retried.
@@ -28,7 +28,7 @@ class BackupStream final : public Activity, private runtime::RpcHandler {
   void Start() override;
   void OnAborted(const absl::Status& why) override;
   void OnMessage(std::string_view message) override;
-  void OnEnded(const runtime::RpcStatus& status) override;
+  void OnEnded(const server::RpcStatus& status) override;
 
   void Connect();
   void OnWritten(size_t bytes, const absl::Status& status);
@@ -38,10 +38,10 @@ class BackupStream final : public Activity, private runtime::RpcHandler {
   const int64_t deadline_;
   const Done<BackupInfo> done_;
   Attempts attempts_;
-  std::unique_ptr<runtime::OpenRpc> rpc_;
+  std::unique_ptr<server::OpenRpc> rpc_;
   BackupInfo info_;
   size_t unwritten_bytes_ = 0;
-  runtime::Sha256 digest_;
+  server::Sha256 digest_;
   // Holds the last bytes received. They are not hashed yet, because they may be the trailing checksum.
   std::string tail_;
   bool is_verified_ = false;

@@ -10,7 +10,7 @@
 namespace lockstep::kv::internal {
 namespace {
 
-using runtime::RpcStatus;
+using server::RpcStatus;
 
 constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", Method::Effect::kRead};
 
@@ -39,7 +39,7 @@ void Activity::Retire() {
       0, caller_.lifetime_.Guard([&caller = caller_, number = number_] { caller.activities_.erase(number); }));
 }
 
-class Caller::UnaryCall final : private runtime::RpcHandler {
+class Caller::UnaryCall final : private server::RpcHandler {
  public:
   UnaryCall(Caller& caller, uint64_t number, const Method& method, std::string request, int64_t deadline, CallDone done)
       : caller_(caller),
@@ -163,7 +163,7 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
   int64_t attempt_micros_ = caller_.PatienceFor(method_);
   int64_t attempt_began_micros_ = 0;
   std::optional<decltype(Caller::alarms_)::iterator> alarm_;
-  std::unique_ptr<runtime::OpenRpc> rpc_;  // The pointer is null between attempts.
+  std::unique_ptr<server::OpenRpc> rpc_;  // The pointer is null between attempts.
   std::optional<std::string> response_;
   bool may_have_run_ = false;  // The flag is set if any finished attempt may have taken effect.
   std::string last_error_;
@@ -225,8 +225,8 @@ void Caller::SetPatience(const Method& method, int64_t micros) {
   if (micros != PatienceFor(method)) patience_[std::string(method.name)] = micros;
 }
 
-std::unique_ptr<runtime::OpenRpc> Caller::Open(runtime::RpcRequest request, Attempts& attempts,
-                                               runtime::RpcHandler& handler) {
+std::unique_ptr<server::OpenRpc> Caller::Open(server::RpcRequest request, Attempts& attempts,
+                                              server::RpcHandler& handler) {
   if (request.method != kAuthenticate.name) request.token = token_;
   attempts.endpoint = endpoints_->current();
   attempts.token_generation = token_generation_;

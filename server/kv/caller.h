@@ -113,10 +113,10 @@ class Caller {
   void set_watch_queue_bytes(size_t bytes) { watch_queue_bytes_ = bytes; }
 
   // Opens an RPC on the current endpoint, with the current auth token.
-  std::unique_ptr<runtime::OpenRpc> Open(runtime::RpcRequest request, Attempts& attempts, runtime::RpcHandler& handler);
+  std::unique_ptr<server::OpenRpc> Open(server::RpcRequest request, Attempts& attempts, server::RpcHandler& handler);
   // Handles a failed attempt. Returns false if a retry cannot succeed. Otherwise it returns true, and calls `retry`
   // after a login or a backoff.
-  bool Recover(Attempts& attempts, const runtime::RpcStatus& status, Retry retry);
+  bool Recover(Attempts& attempts, const server::RpcStatus& status, Retry retry);
 
   // Creates and starts an activity. After Shutdown, it aborts the activity instead.
   template <typename T, typename... Arguments>

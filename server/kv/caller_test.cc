@@ -19,16 +19,16 @@
 namespace lockstep::kv::internal {
 namespace {
 
-using runtime::RpcCall;
 using runtime::RpcCode;
-using runtime::RpcStatus;
+using server::RpcCall;
+using server::RpcStatus;
 
 RpcStatus StatusOf(kvsm::Error error) { return {kvsm::InfoOf(error).code, std::string(kvsm::InfoOf(error).text)}; }
 
 class CallerTest : public testing::Test {
  protected:
   // Records the request messages that the server receives on a stream.
-  class Recorder final : public runtime::RpcStream {
+  class Recorder final : public server::RpcStream {
    public:
     explicit Recorder(std::vector<std::string>& requests) : requests_(requests) {}
     void OnMessage(std::string_view message) override { requests_.emplace_back(message); }
@@ -43,21 +43,21 @@ class CallerTest : public testing::Test {
   CallerTest() {
     for (const char* name : {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range", "/etcdserverpb.Watch/Watch",
                              "/etcdserverpb.Maintenance/Snapshot"}) {
-      methods_.Add(name, runtime::RpcBegin([this](std::shared_ptr<RpcCall> call) {
+      methods_.Add(name, server::RpcBegin([this](std::shared_ptr<RpcCall> call) {
                      calls_.push_back(std::move(call));
                      return std::make_unique<Recorder>(requests_);
                    }));
     }
     methods_.Add("/etcdserverpb.Maintenance/Status",
-                 runtime::RpcUnary([this](std::string_view, std::shared_ptr<RpcCall> call) {
+                 server::RpcUnary([this](std::string_view, std::shared_ptr<RpcCall> call) {
                    etcdserverpb::StatusResponse status;
                    status.set_version(version_);
                    call->Reply(status.SerializeAsString());
                  }));
     EXPECT_TRUE(server_.Listen(host_, "server:2", false).ok());
-    std::vector<std::unique_ptr<runtime::Http2Client>> channels;
+    std::vector<std::unique_ptr<server::Http2Client>> channels;
     for (const char* address : {"server:1", "server:2"}) {
-      channels.push_back(std::make_unique<runtime::Http2Client>(clock_, clock_, home_, address));
+      channels.push_back(std::make_unique<server::Http2Client>(clock_, clock_, home_, address));
     }
     caller_.emplace(clock_, clock_, std::make_unique<Endpoints>(clock_, std::move(channels)), Credentials());
   }
@@ -96,9 +96,9 @@ class CallerTest : public testing::Test {
   std::string version_ = "3.5.21";
   std::vector<std::shared_ptr<RpcCall>> calls_;
   std::vector<std::string> requests_;
-  runtime::RpcMethods methods_;
-  runtime::HttpService service_{.clock = clock_, .scheduler = clock_, .methods = methods_};
-  runtime::HttpServer server_{service_};
+  server::RpcMethods methods_;
+  server::HttpService service_{.clock = clock_, .scheduler = clock_, .methods = methods_};
+  server::HttpServer server_{service_};
   std::optional<Caller> caller_;
 };
 
@@ -120,7 +120,7 @@ TEST_F(CallerTest, RepeatedStepsSucceedHoweverSlowlyTheServerResponds) {
   constexpr Method kSlow{"/etcdserverpb.KV/Txn", Method::Effect::kRepeatable};
   int64_t delay_micros = 0;
   int attempts = 0;
-  methods_.Add(std::string(kSlow.name), runtime::RpcUnary([&](std::string_view, std::shared_ptr<RpcCall> call) {
+  methods_.Add(std::string(kSlow.name), server::RpcUnary([&](std::string_view, std::shared_ptr<RpcCall> call) {
                  ++attempts;
                  clock_.RunAfter(delay_micros, [call = std::move(call)] { call->Reply(""); });
                }));

@@ -21,12 +21,12 @@ bool HasReliableProgress(std::string_view version) {
 
 // Remote is the connection to one server. It probes the server if calls are in flight but no data arrives. The probe is
 // a Status RPC, because etcd disconnects clients that send frequent HTTP/2 pings.
-class Endpoints::Remote final : private runtime::RpcHandler {
+class Endpoints::Remote final : private server::RpcHandler {
  public:
-  Remote(runtime::Scheduler& scheduler, std::unique_ptr<runtime::Http2Client> channel)
+  Remote(runtime::Scheduler& scheduler, std::unique_ptr<server::Http2Client> channel)
       : channel_(std::move(channel)), timer_(scheduler) {}
 
-  std::unique_ptr<runtime::OpenRpc> Open(const runtime::RpcRequest& request, runtime::RpcHandler& handler) {
+  std::unique_ptr<server::OpenRpc> Open(const server::RpcRequest& request, server::RpcHandler& handler) {
     if (token_ != request.token) token_ = request.token;
     was_used_ = true;
     if (!timer_.is_set()) CheckLater();
@@ -56,14 +56,14 @@ class Endpoints::Remote final : private runtime::RpcHandler {
     etcdserverpb::StatusResponse response;
     if (response.ParseFromArray(message.data(), static_cast<int>(message.size()))) version_ = response.version();
   }
-  void OnEnded(const runtime::RpcStatus& status) override {
+  void OnEnded(const server::RpcStatus& status) override {
     // Forget the server's version, because it may come back running another release.
     if (status.code == runtime::RpcCode::kUnavailable) version_.clear();
     probe_.reset();
   }
 
-  const std::unique_ptr<runtime::Http2Client> channel_;
-  std::unique_ptr<runtime::OpenRpc> probe_;
+  const std::unique_ptr<server::Http2Client> channel_;
+  std::unique_ptr<server::OpenRpc> probe_;
   std::string token_;
   std::string version_;
   uint64_t received_bytes_ = 0;
@@ -72,15 +72,15 @@ class Endpoints::Remote final : private runtime::RpcHandler {
   runtime::Timer timer_;
 };
 
-Endpoints::Endpoints(std::unique_ptr<runtime::RpcChannel> local) : local_(std::move(local)) {}
+Endpoints::Endpoints(std::unique_ptr<server::RpcChannel> local) : local_(std::move(local)) {}
 
-Endpoints::Endpoints(runtime::Scheduler& scheduler, std::vector<std::unique_ptr<runtime::Http2Client>> remotes) {
+Endpoints::Endpoints(runtime::Scheduler& scheduler, std::vector<std::unique_ptr<server::Http2Client>> remotes) {
   for (auto& channel : remotes) remotes_.push_back(std::make_unique<Remote>(scheduler, std::move(channel)));
 }
 
 Endpoints::~Endpoints() = default;
 
-std::unique_ptr<runtime::OpenRpc> Endpoints::Open(const runtime::RpcRequest& request, runtime::RpcHandler& handler) {
+std::unique_ptr<server::OpenRpc> Endpoints::Open(const server::RpcRequest& request, server::RpcHandler& handler) {
   return local_ != nullptr ? local_->Open(request, handler) : remotes_[current_]->Open(request, handler);
 }
 

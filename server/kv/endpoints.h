@@ -25,13 +25,13 @@ class Endpoints {
   static constexpr int kSilentSecondsMax = 5;
 
   // Creates a single endpoint for an in-process server that runs on the client's thread.
-  explicit Endpoints(std::unique_ptr<runtime::RpcChannel> local);
+  explicit Endpoints(std::unique_ptr<server::RpcChannel> local);
   // Requires: `remotes` is not empty.
-  Endpoints(runtime::Scheduler& scheduler, std::vector<std::unique_ptr<runtime::Http2Client>> remotes);
+  Endpoints(runtime::Scheduler& scheduler, std::vector<std::unique_ptr<server::Http2Client>> remotes);
   ~Endpoints();
 
   // Opens a call on the current endpoint.
-  std::unique_ptr<runtime::OpenRpc> Open(const runtime::RpcRequest& request, runtime::RpcHandler& handler);
+  std::unique_ptr<server::OpenRpc> Open(const server::RpcRequest& request, server::RpcHandler& handler);
   size_t current() const { return current_; }
   // Switches to the next endpoint, unless an earlier failure has already switched away from `endpoint`.
   void ReportFailure(size_t endpoint);
@@ -45,7 +45,7 @@ class Endpoints {
  private:
   class Remote;
 
-  const std::unique_ptr<runtime::RpcChannel> local_;
+  const std::unique_ptr<server::RpcChannel> local_;
   std::vector<std::unique_ptr<Remote>> remotes_;
   size_t current_ = 0;
 };

@@ -10,7 +10,7 @@ namespace {
 
 using kvsm::Error;
 using runtime::RpcCode;
-using runtime::RpcStatus;
+using server::RpcStatus;
 
 bool IsAnyError(const RpcStatus& status, std::initializer_list<Error> errors) {
   return std::ranges::any_of(errors, [&status](Error error) { return IsError(status.text, error); });

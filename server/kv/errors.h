@@ -14,15 +14,15 @@ namespace lockstep::kv::internal {
 bool IsError(std::string_view text, kvsm::Error error);
 
 // Returns true if a server returns this status only for requests that have had no effect.
-bool IsRefusal(const runtime::RpcStatus& status);
+bool IsRefusal(const server::RpcStatus& status);
 // Returns true if the same request may succeed later, or on another member.
-bool IsTransient(const runtime::RpcStatus& status);
+bool IsTransient(const server::RpcStatus& status);
 // Returns true if the same request may succeed after the client has logged in again for a new auth token.
-bool NeedsLogin(const runtime::RpcStatus& status);
+bool NeedsLogin(const server::RpcStatus& status);
 
 // Converts the `cancel_reason` of a watch to a gRPC status.
-runtime::RpcStatus ParseCancelReason(std::string_view reason);
-absl::Status ToStatus(const runtime::RpcStatus& status);
+server::RpcStatus ParseCancelReason(std::string_view reason);
+absl::Status ToStatus(const server::RpcStatus& status);
 
 }  // namespace lockstep::kv::internal
 

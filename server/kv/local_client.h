@@ -11,11 +11,11 @@
 namespace lockstep::kv::internal {
 
 // `env` and `server` must outlive the result. Calls wait until the server has started.
-std::unique_ptr<ClientCore> MakeLocalClient(runtime::MemberEnvironment& env, const runtime::MemberServer& server,
+std::unique_ptr<ClientCore> MakeLocalClient(server::MemberEnvironment& env, const server::MemberServer& server,
                                             const Credentials& credentials);
 
 // Waits until `server` has caught up with a leader that a majority follows now. `caller` is that of its local client.
-void AwaitMajority(Caller& caller, const runtime::MemberServer& server, int64_t deadline, Done<Empty> done);
+void AwaitMajority(Caller& caller, const server::MemberServer& server, int64_t deadline, Done<Empty> done);
 
 }  // namespace lockstep::kv::internal
 

@@ -105,7 +105,7 @@ void WatchStream::OnCreated(uint64_t cluster_id, int64_t revision) {
 }
 
 void WatchStream::OnCancelled(std::string_view reason) {
-  runtime::RpcStatus status = ParseCancelReason(reason);
+  server::RpcStatus status = ParseCancelReason(reason);
   // Older releases of etcd report a missing or expired token as "permission denied".
   if (IsError(status.text, kvsm::Error::kPermissionDenied) && caller_.has_credentials() &&
       !std::exchange(has_renewed_token_, true)) {
@@ -114,7 +114,7 @@ void WatchStream::OnCancelled(std::string_view reason) {
   OnEnded(status);
 }
 
-void WatchStream::OnEnded(const runtime::RpcStatus& status) {
+void WatchStream::OnEnded(const server::RpcStatus& status) {
   rpc_.reset();
   progress_timer_.Stop();
   if (options_.require_leader && created_ == nullptr && !leader_timer_.is_set()) {
@@ -126,7 +126,7 @@ void WatchStream::OnEnded(const runtime::RpcStatus& status) {
     });
   }
   const auto retry = lifetime_.Guard([this](const absl::Status& login) { login.ok() ? Connect() : Fail(login); });
-  const runtime::RpcStatus closed{runtime::RpcCode::kUnavailable, "the server has closed the watch"};
+  const server::RpcStatus closed{runtime::RpcCode::kUnavailable, "the server has closed the watch"};
   if (!caller_.Recover(attempts_, status.ok() ? closed : status, retry)) Fail(ToStatus(status));
 }
 

@@ -17,7 +17,7 @@ namespace lockstep::kv::internal {
 
 class WatchStream final : public Activity,
                           public std::enable_shared_from_this<WatchStream>,
-                          private runtime::RpcHandler {
+                          private server::RpcHandler {
  public:
   // `created` is called when a server has registered the watch, or with an error at `deadline`. After a success, the
   // consumer must end the watch with Abort.
@@ -34,7 +34,7 @@ class WatchStream final : public Activity,
   void Start() override;
   void OnAborted(const absl::Status& why) override { Fail(why); }
   void OnMessage(std::string_view message) override;
-  void OnEnded(const runtime::RpcStatus& status) override;
+  void OnEnded(const server::RpcStatus& status) override;
 
   void Connect();
   void OnCreated(uint64_t cluster_id, int64_t revision);
@@ -50,7 +50,7 @@ class WatchStream final : public Activity,
   Done<std::weak_ptr<WatchStream>> created_;
   Done<WatchResponse> consumer_;
   Attempts attempts_;
-  std::unique_ptr<runtime::OpenRpc> rpc_;
+  std::unique_ptr<server::OpenRpc> rpc_;
   uint64_t cluster_id_ = 0;
   bool has_renewed_token_ = false;
   std::vector<Event> events_;

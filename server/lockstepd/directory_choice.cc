@@ -9,7 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 namespace fs = std::filesystem;
@@ -87,4 +87,4 @@ absl::Status ChooseDataDirectory(const FlagValues& flags, Settings& settings, co
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -8,12 +8,12 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Decides on `settings.data_dir`, and changes no file. A directory that holds a member is always accepted.
 // Errors: FailedPrecondition if a new store would be created although the input may name another directory.
 absl::Status ChooseDataDirectory(const FlagValues& flags, Settings& settings, const LogLines& log);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_DIRECTORY_CHOICE_H_

@@ -8,7 +8,7 @@
 #include "server/member/posix/posix_environment.h"
 #include "server/member/restore/zookeeper_export.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr char kExportUsage[] =
@@ -29,7 +29,7 @@ int RunExport(const std::vector<std::string>& arguments) {
     return asks ? 0 : 2;
   }
   const LogLines log(LogLevel::kInfo, [](std::string_view line) { std::cerr << line; });
-  EventLoop loop;
+  runtime::EventLoop loop;
   PosixEnvironment env(loop, log);
   std::error_code error;
   const absl::Status status =
@@ -40,4 +40,4 @@ int RunExport(const std::vector<std::string>& arguments) {
   return status.ok() ? 0 : 2;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

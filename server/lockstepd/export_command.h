@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // `arguments` follow the word "export". Returns the exit status.
 int RunExport(const std::vector<std::string>& arguments);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_EXPORT_COMMAND_H_

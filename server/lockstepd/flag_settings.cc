@@ -12,11 +12,11 @@
 #include "server/lockstepd/zookeeper_flags.h"
 #include "server/member/posix/memory_limit.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // The largest request leaves room for the small header that the log command adds to it (kvsm/command.h).
-constexpr uint64_t kRequestBytesMax = FrameLimits{}.payload_bytes_max - 64;
+constexpr uint64_t kRequestBytesMax = runtime::FrameLimits{}.payload_bytes_max - 64;
 constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;  // A quota of this size is effectively unlimited.
 constexpr uint64_t kTokenSecondsMax = 365 * 24 * 3600;
 
@@ -355,4 +355,4 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   return settings;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

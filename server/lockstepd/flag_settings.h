@@ -6,11 +6,11 @@
 #include "server/lockstepd/flags.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Errors: InvalidArgument naming the flag and what to do.
 absl::StatusOr<Settings> MakeSettings(const FlagValues& flags);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_FLAG_SETTINGS_H_

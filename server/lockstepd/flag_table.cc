@@ -3,7 +3,7 @@
 
 #include "server/lockstepd/flags.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using enum FlagKind;
@@ -298,4 +298,4 @@ constexpr auto kFlags = std::to_array<Flag>({
 
 std::span<const Flag> AllFlags() { return kFlags; }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -19,7 +19,7 @@
 #include "server/lockstepd/plain_text.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 absl::string_view View(std::string_view text) { return {text.data(), text.size()}; }
@@ -153,7 +153,7 @@ bool HasEndlessDocuments(const std::string& text) {
 }
 
 absl::Status ReadFile(const std::string& path, FlagValues& values) {
-  const auto text = ReadWhole(SystemCalls::Kernel(), path);
+  const auto text = runtime::ReadWhole(runtime::SystemCalls::Kernel(), path);
   if (!text.ok()) return text.status();
   absl::Status status = ReadFlagsFromYaml(*text, values);
   const auto is_said = [&values](const Flag& flag) { return values.IsSaid(flag.name); };
@@ -328,4 +328,4 @@ std::string FlagsHelp() {
   return help;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -20,7 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 enum class FlagKind : uint8_t {
   kText,
@@ -84,6 +84,6 @@ std::string DataDirectoryOf(const FlagValues& flags);
 // What --help prints.
 std::string FlagsHelp();
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_FLAGS_H_

@@ -16,7 +16,7 @@
 #include "server/lockstepd/log_file.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 std::optional<std::string> Nothing(const std::string&) { return std::nullopt; }
@@ -471,4 +471,4 @@ TEST(EventLimiterTest, ManyStrangersFillNoDisk) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,7 +11,7 @@
 #include "runtime/descriptors/standard_streams.h"
 #include "runtime/posix/file_calls.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // AT_BASE is the address of the dynamic loader.
@@ -66,12 +66,12 @@ std::string DefaultKerberosRealm() {
 
 // The library reuses the records that are older than the allowed clock skew, so the rate of logins bounds the file.
 absl::StatusOr<std::string> MakeReplayCache() {
-  const int fd = AvoidStandardStreams([] { return memfd_create("kerberos-replay-cache", MFD_CLOEXEC); });
-  if (fd < 0) return ErrnoStatus(errno, "Kerberos's replay cache", "create");
+  const int fd = runtime::AvoidStandardStreams([] { return memfd_create("kerberos-replay-cache", MFD_CLOEXEC); });
+  if (fd < 0) return runtime::ErrnoStatus(errno, "Kerberos's replay cache", "create");
   const std::string path = absl::StrCat("/proc/self/fd/", fd);
   if (access(path.c_str(), W_OK) == 0) return "file2:" + path;
   close(fd);
   return absl::FailedPreconditionError("Kerberos's replay cache needs /proc: mount it");
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

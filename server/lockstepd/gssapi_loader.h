@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "server/zookeeper/gssapi.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // The library stays loaded. Errors: FailedPrecondition if it is missing, or if this program is linked statically.
 absl::StatusOr<zookeeper::Gssapi> LoadGssapi();
@@ -19,6 +19,6 @@ std::string DefaultKerberosRealm();
 // file in /var/tmp, which may be read-only or locked. Errors: FailedPrecondition without /proc.
 absl::StatusOr<std::string> MakeReplayCache();
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_GSSAPI_LOADER_H_

@@ -14,7 +14,7 @@ extern "C" int MallocExtension_GetNumericProperty(const char* name, size_t* valu
 extern "C" int MallocExtension_SetNumericProperty(const char* name, size_t value) __attribute__((weak));
 extern "C" void MallocExtension_MarkThreadIdle() __attribute__((weak));
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 size_t HeapProperty(const char* name) {
@@ -71,4 +71,4 @@ void HeapTrimmer::operator()(bool has_shrunk) {
     MallocExtension_ReleaseToSystem(has_shrunk ? free_bytes : std::min(free_bytes - kKeptBytes / 2, kStepBytes));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

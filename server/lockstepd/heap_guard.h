@@ -6,7 +6,7 @@
 
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Makes the allocator keep little memory that the pool does not count, and use all that it has before it fails.
 void FitHeapToMemoryLimit();
@@ -41,6 +41,6 @@ class HeapTrimmer {
   int idle_polls_ = 0;  // Much memory has been free at this many calls in a row.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_HEAP_GUARD_H_

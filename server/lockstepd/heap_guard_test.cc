@@ -10,7 +10,7 @@
 
 extern "C" void MallocExtension_ReleaseFreeMemory() __attribute__((weak));
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 bool CanAllocate(size_t bytes) {
@@ -48,4 +48,4 @@ TEST(HeapGuardTest, AnAllocationFailsOnlyIfTheJoinedFreeMemoryIsTooSmall) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -13,7 +13,7 @@
 #include "server/member/posix/posix_environment.h"
 #include "server/member/recovery_plan.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr const char* kInspectUsage = R"(usage: lockstepd inspect DIR...
@@ -169,7 +169,7 @@ int RunInspect(const std::vector<std::string>& arguments) {
     return asks ? 0 : 2;
   }
   const LogLines log(LogLevel::kError, [](std::string_view line) { std::cerr << line; });
-  EventLoop loop;
+  runtime::EventLoop loop;
   std::vector<Inspection> inspections;
   for (const std::string& directory : arguments) {
     std::error_code error;
@@ -206,4 +206,4 @@ int RunInspect(const std::vector<std::string>& arguments) {
   return std::ranges::all_of(inspections, starts) && std::cout.flush() ? 0 : 1;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // The grammar is `SECTION { MODULE FLAG NAME=VALUE ... ; ... };`, with the comments of Java.
@@ -141,4 +141,4 @@ absl::StatusOr<JaasServer> ParseJaasFile(std::string_view text, const std::strin
   return JaasParser(text, properties).Parse(section);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

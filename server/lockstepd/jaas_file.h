@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "server/lockstepd/java_properties.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct JaasServer {
   std::map<std::string, std::string> passwords;  // Holds the options user_NAME="PASSWORD".
@@ -23,6 +23,6 @@ struct JaasServer {
 absl::StatusOr<JaasServer> ParseJaasFile(std::string_view text, const std::string& section = "Server",
                                          const JavaProperties& properties = {});
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_JAAS_FILE_H_

@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Java drops a backslash that begins no escape sequence.
@@ -50,4 +50,4 @@ JavaProperties ParseJavaProperties(std::string_view text) {
   return properties;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

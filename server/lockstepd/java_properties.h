@@ -6,13 +6,13 @@
 #include <string>
 #include <string_view>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using JavaProperties = std::map<std::string, std::string>;
 
 // As in ZooKeeper, a value loses the blanks around it.
 JavaProperties ParseJavaProperties(std::string_view text);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_JAVA_PROPERTIES_H_

@@ -18,7 +18,7 @@
 #include "nlohmann/json.hpp"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kDaySeconds = 24 * 3600;
@@ -174,4 +174,4 @@ void LogFile::RemoveOld() const {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

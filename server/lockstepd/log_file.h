@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "server/telemetry/log_rotation.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Parses the value of --log-rotation-config-json. Errors: InvalidArgument.
 absl::StatusOr<LogRotation> ParseLogRotation(const std::string& json);
@@ -56,6 +56,6 @@ using LogOutput = std::function<void(std::string_view line)>;
 absl::StatusOr<LogOutput> OpenLogOutputs(const std::vector<std::string>& outputs,
                                          const std::optional<LogRotation>& rotation);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_LOG_FILE_H_

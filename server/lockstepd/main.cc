@@ -43,7 +43,7 @@
 // The allocator's, where it is linked (BUILD.bazel): gives back to the system what is free.
 extern "C" void MallocExtension_ReleaseFreeMemory() __attribute__((weak));
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Tells whoever started this process, if it asked to be told. [sd_notify(3)]
@@ -73,16 +73,17 @@ int CatchSignals() {
   return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-void LogRefusedStart(const LogLines& log, const absl::Status& why, Remedy::Action remedy) {
+void LogRefusedStart(const LogLines& log, const absl::Status& why, runtime::Remedy::Action remedy) {
   log.Error("this member cannot start", {{"why", std::string(why.message())}, {"remedy", ToString(remedy)}});
 }
 
 int Serve(const Settings& settings, const LogLines& log, const LogOutput& output) {
-  RaiseFileLimit();
+  runtime::RaiseFileLimit();
   FitHeapToMemoryLimit();
   const int signals = CatchSignals();
   if (signals < 0) {
-    LogRefusedStart(log, ErrnoStatus(errno, "signals", "open a descriptor for them"), Remedy::Action::kRepeat);
+    LogRefusedStart(log, runtime::ErrnoStatus(errno, "signals", "open a descriptor for them"),
+                    runtime::Remedy::Action::kRepeat);
     return 1;
   }
   kv::ServerOptions options{.data_dir = settings.data_dir, .log = output};
@@ -136,7 +137,7 @@ void ShrinkThreadStacks() {
 // A script may start the member although its restore has failed.
 void KeepFromStartingEmpty(const std::string& directory) {
   const LogLines log(LogLevel::kError, [](std::string_view) {});
-  EventLoop loop;
+  runtime::EventLoop loop;
   PosixEnvironment env(loop, log);
   if (!MarkFailedRestore(env, directory).ok()) return;
   std::fprintf(stderr, "lockstepd: no member starts on %s until you repeat the restore, or empty that directory\n",
@@ -164,7 +165,7 @@ int Main(const std::vector<std::string>& arguments) {
   FlagValues* const flags = &line->flags;
   if (flags->Switch("help")) return std::fputs(FlagsHelp().c_str(), stdout) < 0 ? 1 : 0;
   if (flags->Switch("version")) {
-    const std::string text = absl::StrCat("lockstepd\nLockstep Version: ", std::string(kVersion),
+    const std::string text = absl::StrCat("lockstepd\nLockstep Version: ", std::string(runtime::kVersion),
                                           "\nCluster Version: ", kvsm::kClusterVersionMax,
                                           "\netcd Version: ", flags->Text("advertised-version"), "\n");
     return std::fputs(text.c_str(), stdout) < 0 ? 1 : 0;
@@ -183,7 +184,7 @@ int Main(const std::vector<std::string>& arguments) {
   if (!line->backup.has_value()) {
     const absl::Status chosen = ChooseDataDirectory(*flags, *settings, log);
     if (chosen.ok()) return Serve(*settings, log, *output);
-    LogRefusedStart(log, chosen, Remedy::Action::kChangeRequest);
+    LogRefusedStart(log, chosen, runtime::Remedy::Action::kChangeRequest);
     return refuse(chosen);
   }
   if (const std::string path = flags->Text("zookeeper-config"); !path.empty()) {
@@ -198,13 +199,13 @@ int Main(const std::vector<std::string>& arguments) {
     const absl::Status rehearsed = RehearseZooKeeperImport(*line->backup, line->restore, *settings, log);
     return rehearsed.ok() ? 0 : refuse(rehearsed);
   }
-  EventLoop loop;
+  runtime::EventLoop loop;
   PosixEnvironment env(loop, log);
   const absl::Status restored = RestoreBackup(env, *line->backup, OpenBackup, *settings, log, line->restore);
   return restored.ok() ? 0 : refuse(restored);
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 int main(int argc, char** argv) { return lockstep::runtime::Main({argv + 1, argv + argc}); }

@@ -17,11 +17,11 @@
 #include "server/member/posix/tcp_networks.h"
 #include "server/telemetry/metrics.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 struct Process {
-  EventLoop loop;
+  runtime::EventLoop loop;
   LogLines log{LogLevel::kError};
   PosixEnvironment env{loop, log};
 };
@@ -118,7 +118,7 @@ TEST(MembershipTest, AnIsolatedFounderBootstrapsAgainWithNewFlags) {
 
 TEST(MembershipTest, RefusesAnEtcdDataDirectory) {
   Process process;
-  TcpNetwork network(process.loop, nullptr);
+  runtime::TcpNetwork network(process.loop, nullptr);
   Settings settings = SettingsOf("m1", false);
   settings.initial_cluster = {{"m1", settings.peer_urls}};
   settings.data_dir = testing::TempDir() + "/etcds";
@@ -238,7 +238,7 @@ TEST(CertificatesTest, AreGeneratedOnceAndLoad) {
   std::filesystem::remove_all(folder);
   const auto files = MakeCertificate(folder, "localhost");
   ASSERT_TRUE(files.ok()) << files.status();
-  EXPECT_TRUE(TlsContext::Load(*files, {.verify = TlsVerify::kNever}).ok());
+  EXPECT_TRUE(runtime::TlsContext::Load(*files, {.verify = runtime::TlsVerify::kNever}).ok());
   EXPECT_EQ(std::filesystem::status(files->key).permissions(), std::filesystem::perms(0600));
   const auto time = std::filesystem::last_write_time(files->certificate);
   ASSERT_TRUE(MakeCertificate(folder, "localhost").ok());
@@ -260,28 +260,28 @@ TEST(NetworksTest, PeerHostsAreVerifiedUnlessDisabledOrWithoutCa) {
   EXPECT_TRUE(ChecksPeerHosts(strict));
   EXPECT_FALSE(ChecksPeerHosts(lenient));
   for (const Settings& settings : {strict, lenient}) {
-    const TlsPolicy policy = (*MakePeerTls(settings))->policy;
+    const runtime::TlsPolicy policy = (*MakePeerTls(settings))->policy;
     EXPECT_TRUE(policy.checks_host && policy.refuses_clients);
-    EXPECT_EQ(policy.verify, TlsVerify::kAlways);
+    EXPECT_EQ(policy.verify, runtime::TlsVerify::kAlways);
   }
   EXPECT_FALSE(ChecksPeerHosts(settings_of({})));
-  EXPECT_EQ((*MakePeerTls(settings_of({})))->policy.verify, TlsVerify::kNever);
+  EXPECT_EQ((*MakePeerTls(settings_of({})))->policy.verify, runtime::TlsVerify::kNever);
 }
 
 TEST(NetworksTest, ListensOnEveryAddress) {
-  EventLoop loop;
-  ManyAddresses network(std::make_unique<TcpNetwork>(loop, nullptr), {"127.0.0.1:0"});
+  runtime::EventLoop loop;
+  ManyAddresses network(std::make_unique<runtime::TcpNetwork>(loop, nullptr), {"127.0.0.1:0"});
   const auto listener = network.Listen("127.0.0.1:0", nullptr);
   ASSERT_TRUE(listener.ok()) << listener.status();
   EXPECT_NE((*listener)->address(), "127.0.0.1:0");
-  EXPECT_FALSE(ManyAddresses(std::make_unique<TcpNetwork>(loop, nullptr), {(*listener)->address()})
+  EXPECT_FALSE(ManyAddresses(std::make_unique<runtime::TcpNetwork>(loop, nullptr), {(*listener)->address()})
                    .Listen("127.0.0.1:0", nullptr)
                    .ok())
       << "one of them is taken";
 }
 
 TEST(MetricsTest, AreInPrometheussFormat) {
-  Durations durations;
+  runtime::Durations durations;
   for (const int64_t micros : {500, 1000, 3000, 100'000'000}) durations.Add(micros);
   MetricsText metrics;
   metrics.Counter("a_total", "As.", 3);
@@ -301,4 +301,4 @@ TEST(MetricsTest, AreInPrometheussFormat) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,7 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/status_macros.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 struct Encoding {
@@ -73,4 +73,4 @@ absl::StatusOr<std::string> ToPlainText(std::string_view bytes) {
                       std::count(text.begin(), bad, '\n') + 1, static_cast<int>(*bad)));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -15,7 +15,7 @@
 #include "runtime/posix/denied_calls.h"
 #include "tests/support/daemon.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using tests::StartedDaemon;
@@ -65,7 +65,7 @@ TEST_F(ProcessTest, ServesWithoutNewerSystemCalls) {
   for (const int error : {ENOSYS, EPERM}) {
     SCOPED_TRACE(error);
     ExpectServes([error] {
-      if (!DenyCalls({SYS_io_uring_setup, SYS_pwritev2, SYS_fallocate}, error)) _exit(126);
+      if (!runtime::DenyCalls({SYS_io_uring_setup, SYS_pwritev2, SYS_fallocate}, error)) _exit(126);
     });
   }
 }
@@ -83,10 +83,10 @@ TEST_F(ProcessTest, ReportsADirectoryThatCannotBeListedOrLocked) {
   ExpectServes();
   ExpectRefuses("data/member: cannot list: Cannot allocate memory", [] {
     setenv("LSAN_OPTIONS", "detect_leaks=0", 1);  // LeakSanitizer would fail, because it lists directories too.
-    if (!DenyCalls({SYS_getdents64}, ENOMEM)) _exit(126);
+    if (!runtime::DenyCalls({SYS_getdents64}, ENOMEM)) _exit(126);
   });
   ExpectRefuses("data: cannot lock the directory: No locks available", [] {
-    if (!DenyCalls({SYS_flock}, ENOLCK)) _exit(126);
+    if (!runtime::DenyCalls({SYS_flock}, ENOLCK)) _exit(126);
   });
   ExpectServes();
 }
@@ -125,4 +125,4 @@ TEST_F(ProcessTest, FilesAreAccessibleOnlyToTheirOwner) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr const char* kRestoreFlags[] = {"bump-revision",   "mark-compacted",         "keep-revision",
@@ -155,4 +155,4 @@ std::optional<std::string> FindRestoreTarget(const std::vector<std::string>& arg
   return DataDirectoryOf(*flags);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -13,7 +13,7 @@
 #include "server/lockstepd/flags.h"
 #include "server/member/restore_options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct CommandLine {
   FlagValues flags;
@@ -29,6 +29,6 @@ absl::StatusOr<CommandLine> ReadCommandLine(const std::vector<std::string>& argu
 // if they ask for no restore, or for a dry run, or if the directory cannot be told.
 std::optional<std::string> FindRestoreTarget(const std::vector<std::string>& arguments, const Environment& environment);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_RESTORE_FLAGS_H_

@@ -23,7 +23,7 @@
 #include "server/zookeeper/hashes.h"
 #include "server/zookeeper/principal_rules.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr char kAllInterfaces[] = "::";
@@ -333,10 +333,10 @@ class Translation {
 std::string TranslateZooConfig(std::string_view text) { return Translation(text).Run(); }
 
 absl::StatusOr<std::string> ReadZooConfig(const std::string& path, const LogLines& log) {
-  auto text = ReadWhole(SystemCalls::Kernel(), path);
+  auto text = runtime::ReadWhole(runtime::SystemCalls::Kernel(), path);
   const std::string dynamic = text.ok() ? ParseJavaProperties(*text)["dynamicConfigFile"] : "";
   if (dynamic.empty()) return text;
-  const auto servers = ReadWhole(SystemCalls::Kernel(), dynamic);
+  const auto servers = runtime::ReadWhole(runtime::SystemCalls::Kernel(), dynamic);
   if (servers.ok()) return absl::StrCat(*text, "\n", *servers);
   log.Warn("the flags lack the members and their client ports: append the dynamicConfigFile to a copy of zoo.cfg",
            {{"why", std::string(servers.status().message())}});
@@ -348,4 +348,4 @@ bool HasSeparateLogDirectory(std::string_view text) {
   return settings.contains("dataLogDir") && settings["dataLogDir"] != settings["dataDir"];
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

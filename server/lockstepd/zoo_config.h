@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns the text of a zoo.cfg, followed by that of its dynamicConfigFile. Warns if the latter cannot be read.
 absl::StatusOr<std::string> ReadZooConfig(const std::string& path, const LogLines& log);
@@ -20,6 +20,6 @@ std::string TranslateZooConfig(std::string_view text);
 // Returns true if the file names a dataLogDir other than its dataDir.
 bool HasSeparateLogDirectory(std::string_view text);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_ZOO_CONFIG_H_

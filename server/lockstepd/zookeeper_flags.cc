@@ -20,7 +20,7 @@
 #include "server/zookeeper/kerberos.h"
 #include "server/zookeeper/server.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr char kNeedsCertificate[] = "TLS needs --cert-file and --key-file, or --auto-tls";
@@ -34,7 +34,7 @@ absl::StatusOr<std::string> ReadZooKeeperHost(const FlagValues& flags, const std
   std::string host = flags.Text(flag);
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   if (!host.empty() && host.find_first_of(":/,[] ") == std::string::npos) return host;
-  if (ParseNumericHost(host, 0).has_value()) return "[" + host + "]";
+  if (runtime::ParseNumericHost(host, 0).has_value()) return "[" + host + "]";
   return BadZooKeeperFlag(flag, "must be one host name or IP address without a port; :: selects all interfaces");
 }
 
@@ -122,7 +122,7 @@ absl::Status ReadZooKeeperRequestLimit(const FlagValues& flags, Settings& settin
   constexpr uint64_t kLeast = 1024;
   // A ZooKeeper request may be at most half as large as the largest message between members. It shares its log entry
   // with other requests, and the whole entry must fit into one such message.
-  constexpr uint64_t kMost = FrameLimits{}.payload_bytes_max / 2;
+  constexpr uint64_t kMost = runtime::FrameLimits{}.payload_bytes_max / 2;
   const uint64_t bytes = flags.Number("zookeeper-max-request-bytes");
   if (bytes < kLeast || bytes > kMost) {
     return BadZooKeeperFlag("zookeeper-max-request-bytes", absl::StrCat("must be from ", kLeast, " to ", kMost));
@@ -167,7 +167,7 @@ absl::Status ReadSuperDigest(const FlagValues& flags, zookeeper::Options& option
 // Returns the content of the file that `flag` names, or "" if it names none.
 absl::StatusOr<std::string> ReadFileOfFlag(const FlagValues& flags, const std::string& flag) {
   if (flags.Text(flag).empty()) return std::string();
-  auto text = ReadWhole(SystemCalls::Kernel(), flags.Text(flag));
+  auto text = runtime::ReadWhole(runtime::SystemCalls::Kernel(), flags.Text(flag));
   if (!text.ok()) return BadZooKeeperFlag(flag, std::string(text.status().message()));
   return text;
 }
@@ -257,4 +257,4 @@ absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -8,7 +8,7 @@
 #include "server/lockstepd/flags.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 inline constexpr int64_t kSessionTimeoutMillisMax = 24 * 3600 * 1000;
 
@@ -19,6 +19,6 @@ absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings);
 // Adds a remark for each ZooKeeper flag of a member that is to serve without a ZooKeeper port.
 void RemarkOnUnusedZooKeeperFlags(const FlagValues& flags, Settings& settings);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_ZOOKEEPER_FLAGS_H_

@@ -15,7 +15,7 @@
 #include "server/zookeeper/principal_rules.h"
 #include "server/zookeeper/server.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 absl::StatusOr<Settings> SettingsOfArguments(const std::vector<std::string>& arguments) {
@@ -259,4 +259,4 @@ TEST(ZooConfigTest, TheFlagsServeTheSameClients) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -7,7 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 absl::Status Refuse(const std::string& why) { return absl::InvalidArgumentError("--auth-token: " + why); }
@@ -42,4 +42,4 @@ absl::StatusOr<std::shared_ptr<const Jwt>> ReadAuthToken(MemberEnvironment& env,
   return jwt;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // The store's revision is sampled ten times per retention period. The sampling interval is clamped to these bounds.
@@ -49,4 +49,4 @@ void AutoCompaction::CompactTo(int64_t revision) {
   compact_(revision);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

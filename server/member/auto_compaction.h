@@ -13,14 +13,15 @@
 #include "server/store/kv_machine.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class AutoCompaction {
  public:
   // `leads` returns true if this member is the leader, and `compact` proposes a compaction. All references must outlive
   // this object.
-  AutoCompaction(const Clock& clock, Scheduler& scheduler, const Settings& settings, const LogLines& log,
-                 const KvMachine& machine, std::function<bool()> leads, std::function<void(int64_t revision)> compact)
+  AutoCompaction(const runtime::Clock& clock, runtime::Scheduler& scheduler, const Settings& settings,
+                 const LogLines& log, const KvMachine& machine, std::function<bool()> leads,
+                 std::function<void(int64_t revision)> compact)
       : clock_(clock),
         settings_(settings),
         log_(log),
@@ -36,16 +37,16 @@ class AutoCompaction {
   void LimitRevisions();
   void CompactTo(int64_t revision);
 
-  const Clock& clock_;
+  const runtime::Clock& clock_;
   const Settings& settings_;
   const LogLines& log_;
   const KvMachine& machine_;
   const std::function<bool()> leads_;
   const std::function<void(int64_t revision)> compact_;
   std::map<int64_t, int64_t> revisions_;  // Maps a sample time to the revision at that time.
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_AUTO_COMPACTION_H_

@@ -9,7 +9,7 @@
 #include "kvsm/command.h"
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kMinute = 60'000'000;
@@ -19,7 +19,7 @@ class AutoCompactionTest : public testing::Test {
   void Apply(kvsm::CommandKind kind, const std::string& body) {
     const std::string bytes = kvsm::EncodeCommand(kind, 0, body);
     std::vector<std::string> replies;
-    machine_.Apply(std::vector<Command>{{.index = 1, .term = 1, .bytes = bytes}}, replies);
+    machine_.Apply(std::vector<runtime::Command>{{.index = 1, .term = 1, .bytes = bytes}}, replies);
   }
   // Each put creates one revision, starting at 2.
   void Put(int times) {
@@ -36,7 +36,7 @@ class AutoCompactionTest : public testing::Test {
 
   using Revisions = std::vector<int64_t>;
 
-  MemoryClock clock_;
+  runtime::MemoryClock clock_;
   const LogLines log_{LogLevel::kError};
   Settings settings_;
   KvMachine machine_;
@@ -142,4 +142,4 @@ TEST_F(AutoCompactionTest, NothingIsCompactedOnceItIsStopped) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

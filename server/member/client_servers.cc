@@ -8,7 +8,7 @@
 #include "core/check.h"
 #include "runtime/remedy.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // As in etcd, a gRPC message may exceed the request size limit by this many bytes.
@@ -16,7 +16,8 @@ constexpr size_t kRequestOverheadBytes = 512 << 10;
 // While accepting new clients is paused, connections that have been idle for this long are closed.
 constexpr int64_t kIdleTimeoutWhenFullMicros = 10'000'000;
 
-HttpOptions MakeHttpOptions(const Settings& settings, const WebAccess& access, std::shared_ptr<MemoryBudget> memory) {
+HttpOptions MakeHttpOptions(const Settings& settings, const runtime::WebAccess& access,
+                            std::shared_ptr<runtime::MemoryBudget> memory) {
   HttpOptions options;
   options.message_bytes_max = settings.request_bytes_max + kRequestOverheadBytes;
   options.body_bytes_max = 2 * options.message_bytes_max;  // A request is larger as JSON than as protobuf.
@@ -32,8 +33,8 @@ HttpOptions MakeHttpOptions(const Settings& settings, const WebAccess& access, s
 
 }  // namespace
 
-WebAccess WebAccessOf(const Settings& settings, const std::map<NodeId, std::string>& peer_addresses) {
-  WebAccess access{.origins = settings.origins, .hosts = settings.hosts};
+runtime::WebAccess WebAccessOf(const Settings& settings, const std::map<NodeId, std::string>& peer_addresses) {
+  runtime::WebAccess access{.origins = settings.origins, .hosts = settings.hosts};
   for (const auto& urls :
        {settings.listen_clients, settings.listen_metrics, settings.listen_peers, settings.zookeeper.admin_urls}) {
     for (const Url& url : urls) access.own_addresses.push_back(url.address);
@@ -45,13 +46,13 @@ WebAccess WebAccessOf(const Settings& settings, const std::map<NodeId, std::stri
   }
   for (const auto& [member, address] : peer_addresses) access.own_addresses.push_back(address);
   std::erase_if(access.own_addresses, [](const std::string& address) {
-    return PortKindOf(address, /*is_encrypted=*/false) == PortKind::kSocketFile;
+    return runtime::PortKindOf(address, /*is_encrypted=*/false) == runtime::PortKind::kSocketFile;
   });
   return access;
 }
 
 ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
-                             std::shared_ptr<MemoryBudget> memory, const RpcMethods& methods, HttpPages pages,
+                             std::shared_ptr<runtime::MemoryBudget> memory, const RpcMethods& methods, HttpPages pages,
                              HttpService& page_service)
     : env_(env),
       settings_(settings),
@@ -117,7 +118,8 @@ absl::Status ClientServers::ListenForZooKeeper(const ZooKeeperAccept& accept, Ht
     admin_service_->counters.on_forced_close = page_service_.counters.on_forced_close;
     auto server = std::make_unique<HttpServer>(*admin_service_);
     if (absl::Status status = ListenAt(settings_.zookeeper.admin_urls, *server); !status.ok()) {
-      return WithRemedy({status.code(), "--zookeeper-admin-urls: " + std::string(status.message())}, RemedyOf(status));
+      return runtime::WithRemedy({status.code(), "--zookeeper-admin-urls: " + std::string(status.message())},
+                                 runtime::RemedyOf(status));
     }
     admin_server_ = std::move(server);
   }
@@ -127,23 +129,24 @@ absl::Status ClientServers::ListenForZooKeeper(const ZooKeeperAccept& accept, Ht
 }
 
 // Returns null if `address` is empty.
-absl::StatusOr<std::unique_ptr<Listener>> ClientServers::ListenForZooKeeperAt(const std::string& address,
-                                                                              bool is_secure,
-                                                                              const ZooKeeperAccept& accept) {
-  if (address.empty()) return std::unique_ptr<Listener>();
-  Network* network = is_secure ? networks_.secure_zookeeper.get() : networks_.zookeeper.get();
+absl::StatusOr<std::unique_ptr<runtime::Listener>> ClientServers::ListenForZooKeeperAt(const std::string& address,
+                                                                                       bool is_secure,
+                                                                                       const ZooKeeperAccept& accept) {
+  if (address.empty()) return std::unique_ptr<runtime::Listener>();
+  runtime::Network* network = is_secure ? networks_.secure_zookeeper.get() : networks_.zookeeper.get();
   LOCKSTEP_CHECK(network != nullptr);
   auto listener = network->Listen(
-      address, [=](std::unique_ptr<Connection> connection) { accept(std::move(connection), is_secure); });
+      address, [=](std::unique_ptr<runtime::Connection> connection) { accept(std::move(connection), is_secure); });
   if (!listener.ok()) {
     const absl::Status& why = listener.status();
-    return WithRemedy({why.code(), "cannot open the port for ZooKeeper clients: " + std::string(why.message())},
-                      RemedyOf(why));
+    return runtime::WithRemedy(
+        {why.code(), "cannot open the port for ZooKeeper clients: " + std::string(why.message())},
+        runtime::RemedyOf(why));
   }
   const std::string bound = (*listener)->address();
   log_.Info("listening for ZooKeeper clients", {{"address", bound}, {"tls", is_secure ? "true" : "false"}});
   const bool needs_certificate = is_secure && RequiresZooKeeperCertificates(settings_);
-  if (!needs_certificate && PortKindOf(bound, /*is_encrypted=*/false) != PortKind::kLoopback) {
+  if (!needs_certificate && runtime::PortKindOf(bound, /*is_encrypted=*/false) != runtime::PortKind::kLoopback) {
     log_.Warn("the ZooKeeper port is open to other hosts, and only ACLs protect znodes: etcd's users do not apply",
               {{"address", bound}});
   }
@@ -158,4 +161,4 @@ void ClientServers::Close() {
   admin_server_.reset();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

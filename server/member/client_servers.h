@@ -25,20 +25,20 @@
 #include "server/rpc/rpc.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns who may call the HTTP ports of a member. The cluster may know it by one of `peer_addresses`.
-WebAccess WebAccessOf(const Settings& settings, const std::map<NodeId, std::string>& peer_addresses);
+runtime::WebAccess WebAccessOf(const Settings& settings, const std::map<NodeId, std::string>& peer_addresses);
 
 class ClientServers {
  public:
-  using ZooKeeperAccept = std::function<void(std::unique_ptr<Connection> connection, bool is_on_secure_port)>;
+  using ZooKeeperAccept = std::function<void(std::unique_ptr<runtime::Connection> connection, bool is_on_secure_port)>;
 
   // The client addresses serve the RPCs in `methods` and the plain HTTP endpoints in `pages`. The metrics
   // addresses have a separate HTTP server, which passes every request to `page_service`. Its WebAccess applies to
   // all ports. All references must outlive this object.
   ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
-                std::shared_ptr<MemoryBudget> memory, const RpcMethods& methods, HttpPages pages,
+                std::shared_ptr<runtime::MemoryBudget> memory, const RpcMethods& methods, HttpPages pages,
                 HttpService& page_service);
 
   // Listens on the client and metrics addresses. Fails if a certificate cannot be loaded or an address cannot be
@@ -75,8 +75,8 @@ class ClientServers {
 
  private:
   absl::Status ListenAt(const std::vector<Url>& urls, HttpServer& server);
-  absl::StatusOr<std::unique_ptr<Listener>> ListenForZooKeeperAt(const std::string& address, bool is_secure,
-                                                                 const ZooKeeperAccept& accept);
+  absl::StatusOr<std::unique_ptr<runtime::Listener>> ListenForZooKeeperAt(const std::string& address, bool is_secure,
+                                                                          const ZooKeeperAccept& accept);
 
   MemberEnvironment& env_;
   const Settings& settings_;
@@ -92,10 +92,10 @@ class ClientServers {
   std::unique_ptr<HttpServer> page_server_;
   std::optional<HttpService> admin_service_;
   std::unique_ptr<HttpServer> admin_server_;
-  std::unique_ptr<Listener> zookeeper_;
-  std::unique_ptr<Listener> secure_zookeeper_;
+  std::unique_ptr<runtime::Listener> zookeeper_;
+  std::unique_ptr<runtime::Listener> secure_zookeeper_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_CLIENT_SERVERS_H_

@@ -4,10 +4,10 @@
 
 #include "server/etcd/service/member_id.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-CorruptLeaderGuard::CorruptLeaderGuard(Scheduler& scheduler, int64_t interval_micros, const KvMachine& machine,
-                                       Consensus& node)
+CorruptLeaderGuard::CorruptLeaderGuard(runtime::Scheduler& scheduler, int64_t interval_micros, const KvMachine& machine,
+                                       runtime::Consensus& node)
     : interval_micros_(interval_micros), machine_(machine), node_(node), timer_(scheduler) {
   Check();
 }
@@ -25,7 +25,7 @@ void CorruptLeaderGuard::Check() {
   }
   if (intact.empty()) return;
   // The voters are tried in turn. A transfer to one that does not respond holds up no request.
-  node_.TransferLeadership(intact[attempts_++ % intact.size()], [](const Answer&) {}).IgnoreError();
+  node_.TransferLeadership(intact[attempts_++ % intact.size()], [](const runtime::Answer&) {}).IgnoreError();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

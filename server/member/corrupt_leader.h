@@ -10,23 +10,24 @@
 #include "runtime/driver/consensus.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class CorruptLeaderGuard {
  public:
   // Checks the alarms every `interval_micros`. The other arguments outlive this object.
-  CorruptLeaderGuard(Scheduler& scheduler, int64_t interval_micros, const KvMachine& machine, Consensus& node);
+  CorruptLeaderGuard(runtime::Scheduler& scheduler, int64_t interval_micros, const KvMachine& machine,
+                     runtime::Consensus& node);
 
  private:
   void Check();
 
   const int64_t interval_micros_;
   const KvMachine& machine_;
-  Consensus& node_;
+  runtime::Consensus& node_;
   size_t attempts_ = 0;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_CORRUPT_LEADER_H_

@@ -24,7 +24,7 @@
 #include "server/member/zookeeper_port.h"
 #include "server/rpc/reflection.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kDrainMicros = 500'000;
@@ -45,7 +45,7 @@ constexpr uint32_t kElectionSpreadPercent = 50;
 constexpr int64_t kFirstElectionMicrosMin = 250'000;
 
 // Bounds the entries that wait for a slow link or disk, which no account of the pool is charged for.
-void FitReplicationToPool(uint64_t pool_bytes, DriverOptions& driver) {
+void FitReplicationToPool(uint64_t pool_bytes, runtime::DriverOptions& driver) {
   constexpr uint64_t kWindowBytesMin = 8 << 20;
   constexpr uint64_t kWindowsPerPool = 32;
   // A backlog must hold the writes that all members have admitted.
@@ -151,11 +151,12 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
       machine_(data_->TakeStorage()),
       timed_machine_(env.clock(), machine_),
       book_(env, settings_, machine_, data_->record()),
-      service_monitor_(settings_, log, seldom_, book_, machine_, stopped_,
-                       {.problems = [this] { return Problems(); }, .node = [this]() -> Group& { return *node_; }}),
+      service_monitor_(
+          settings_, log, seldom_, book_, machine_, stopped_,
+          {.problems = [this] { return Problems(); }, .node = [this]() -> runtime::Group& { return *node_; }}),
       services_(env.clock(), env.scheduler(), machine_,
                 MakeServiceOptions(settings_, book_.record(),
-                                   std::make_shared<MemoryBudget>(env.scheduler(), MemoryLimitsOf(settings_)),
+                                   std::make_shared<runtime::MemoryBudget>(env.scheduler(), MemoryLimitsOf(settings_)),
                                    env.entropy(), service_monitor_, std::move(resources.jwt), Aside(password_worker_),
                                    settings_.keeps_on_disk ? Aside(reader_) : nullptr)),
       memory_monitor_(env.scheduler(), settings_, log, seldom_, machine_, services_),
@@ -238,8 +239,8 @@ Daemon::~Daemon() {
   running_.reset();
 }
 
-std::unique_ptr<Network> Daemon::SharePeerPort(Network& below) {
-  const auto choose = [this](const Connection& connection) -> HttpServer& {
+std::unique_ptr<runtime::Network> Daemon::SharePeerPort(runtime::Network& below) {
+  const auto choose = [this](const runtime::Connection& connection) -> HttpServer& {
     const absl::Status status = ChecksPeerHosts(settings_) ? book_.CheckMember(connection) : absl::OkStatus();
     if (status.ok()) return page_server_;
     node_watch_.OnTrouble("whoever asks for a page", status);
@@ -256,7 +257,7 @@ absl::Status Daemon::OpenNode() {
         absl::StrCat(settings_.data_dir, " belongs to a cluster of several members, so this one needs its peer URL"));
   }
   machine_.SetBeforeUsers([this] { book_.MarkUsers(); });
-  GroupOptions options;
+  runtime::GroupOptions options;
   options.segment_bytes = settings_.segment_bytes;
   options.cluster = record.cluster_id;
   options.id = record.self;
@@ -277,8 +278,9 @@ absl::Status Daemon::OpenNode() {
   options.driver.core.resident_entries = kResidentEntries;
   if (settings_.memory_bytes != 0) FitReplicationToPool(settings_.memory_bytes, options.driver);
   if (settings_.snapshot_entries != 0) options.driver.core.snapshot_interval_entries = settings_.snapshot_entries;
-  auto node = env_.StartNode(settings_, options,
-                             {timed_machine_, node_watch_, [this](Network& below) { return SharePeerPort(below); }});
+  auto node =
+      env_.StartNode(settings_, options,
+                     {timed_machine_, node_watch_, [this](runtime::Network& below) { return SharePeerPort(below); }});
   if (!node.ok()) return node.status();
   running_ = *std::move(node);
   node_ = &running_->group();
@@ -296,7 +298,7 @@ absl::Status Daemon::OpenNode() {
   services_.Attach(*space_guard_, *this, env_.entropy().Draw());
   session_ending_ = std::make_unique<SessionEnding>(
       SessionEnding::Member{env_.scheduler(), settings_, seldom_, book_, machine_, services_, publication_, *node_});
-  node_->FilterMessages([this](const Envelope& envelope) {
+  node_->FilterMessages([this](const runtime::Envelope& envelope) {
     const bool is_held_back = session_ending_ != nullptr && session_ending_->is_awaited();
     return !is_held_back && (may_send_ == nullptr || may_send_(envelope));
   });
@@ -330,8 +332,9 @@ std::vector<std::string> Daemon::Problems() const {
 std::string Daemon::WriteMetrics() const { return parts_->metrics.Write(); }
 
 void Daemon::ConfirmLeader(const std::function<void(bool)>& done) const {
-  const auto answered = [done](const Answer& answer) { done(answer.status.ok()); };
-  if (!services_.figures().has_leader || !node_->Read("", ReadLevel::kLinearizable, answered).ok()) done(false);
+  const auto answered = [done](const runtime::Answer& answer) { done(answer.status.ok()); };
+  if (!services_.figures().has_leader || !node_->Read("", runtime::ReadLevel::kLinearizable, answered).ok())
+    done(false);
 }
 
 void Daemon::OnLogRemembered(const absl::Status& status) {
@@ -379,7 +382,7 @@ void Daemon::Shutdown(std::function<void()> done) {
   parts_->compaction.Stop();
   // Members that have not heard of the new leader yet may still pass requests on: they are told.
   int64_t stay_micros = kHeartbeatsAfterHandOver * settings_.heartbeat_micros;
-  if (const Driver* const driver = node_->driver()) {
+  if (const runtime::Driver* const driver = node_->driver()) {
     stay_micros = std::max(stay_micros, std::min(driver->MicrosNeededAfterHandover(), kStayMicrosMax));
   }
   const auto stop_serving = [this, stay_micros, done = std::move(done)] {
@@ -396,7 +399,7 @@ void Daemon::Shutdown(std::function<void()> done) {
     // Only a leader can answer the writes that it has committed, also those that other members have forwarded.
     AwaitApplied(leads ? node_->state().commit_index : 0, env_.clock().ReadMonotonic().micros, stop_serving);
   };
-  node_->HandOver(lifetime_.Guard([this, go_on](const Answer& answer) {
+  node_->HandOver(lifetime_.Guard([this, go_on](const runtime::Answer& answer) {
     if (!answer.status.ok()) log_.Info("leadership stays", {{"why", std::string(answer.status.message())}});
     go_on();
   }));
@@ -428,4 +431,4 @@ void Daemon::Drain(std::function<void()> done, int64_t until_micros) {
       kDrainStepMicros, lifetime_.Guard([this, done = std::move(done), until_micros] { Drain(done, until_micros); }));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -36,7 +36,7 @@
 #include "server/telemetry/log_lines.h"
 #include "server/telemetry/timed_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class SessionEnding;
 class ZooKeeperPort;
@@ -63,7 +63,7 @@ class Daemon final : private SideChannel {
   void Shutdown(std::function<void()> done);
 
   const MemberRecord& record() const { return book_.record(); }
-  const Group& group() const { return *node_; }
+  const runtime::Group& group() const { return *node_; }
   const KvMachine& machine() const { return machine_; }
   // Returns the methods that the client port serves, for calls from within this process.
   const RpcMethods& methods() const { return methods_; }
@@ -85,7 +85,7 @@ class Daemon final : private SideChannel {
 
   void AddMethods();
   // Returns a network on whose listening ports pages are served besides the node's protocol.
-  std::unique_ptr<Network> SharePeerPort(Network& below);
+  std::unique_ptr<runtime::Network> SharePeerPort(runtime::Network& below);
   absl::Status OpenNode();
   absl::Status OpenZooKeeperPort();
   void Begin();
@@ -117,7 +117,7 @@ class Daemon final : private SideChannel {
   void RequireVersion(uint32_t version) override {
     if (node_ != nullptr) node_->RequireApplicationVersion(version);
   }
-  void FilterMessages(const std::function<bool(const Envelope&)>& may_send) override { may_send_ = may_send; }
+  void FilterMessages(const std::function<bool(const runtime::Envelope&)>& may_send) override { may_send_ = may_send; }
 
   MemberEnvironment& env_;
   const std::unique_ptr<MemberData> data_;
@@ -127,8 +127,8 @@ class Daemon final : private SideChannel {
   const std::function<void()> ready_;
   const std::function<void(const absl::Status&)> stopped_;
   bool is_stopping_ = false;
-  std::function<bool(const Envelope&)> may_send_;  // Holds the filter of the services, if they have one.
-  Lifetime lifetime_;
+  std::function<bool(const runtime::Envelope&)> may_send_;  // Holds the filter of the services, if they have one.
+  runtime::Lifetime lifetime_;
 
   KvMachine machine_;
   TimedMachine timed_machine_;
@@ -153,8 +153,8 @@ class Daemon final : private SideChannel {
 
   const PeerNetwork peers_;
   std::unique_ptr<RunningNode> running_;
-  Group* node_ = nullptr;                   // It belongs to `running_`, and is null while that starts or stops.
-  std::unique_ptr<Consensus> space_guard_;  // The services reach the node through it.
+  runtime::Group* node_ = nullptr;  // It belongs to `running_`, and is null while that starts or stops.
+  std::unique_ptr<runtime::Consensus> space_guard_;  // The services reach the node through it.
   std::unique_ptr<SessionEnding> session_ending_;
   std::unique_ptr<ZooKeeperPort> zookeeper_;
   std::unique_ptr<Parts> parts_;
@@ -164,6 +164,6 @@ class Daemon final : private SideChannel {
   const std::unique_ptr<Executor> reader_;  // For keys on disk.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_DAEMON_H_

@@ -32,16 +32,19 @@ class Machine;
 }  // namespace lockstep::kvsm
 
 namespace lockstep::runtime {
-
 class Group;
-class MetricsText;
 class NodeObserver;
 class Recorder;
-class SeldomLines;
 class StateMachine;
 struct Command;
 struct GroupOptions;
 struct LogIdentity;
+}  // namespace lockstep::runtime
+
+namespace lockstep::server {
+
+class MetricsText;
+class SeldomLines;
 
 // A DirectoryLock keeps other processes out of a directory until the lock is destroyed.
 class DirectoryLock {
@@ -62,20 +65,20 @@ class Executor {
 using CertificateExpiry = std::function<int64_t()>;
 
 struct PeerNetwork {
-  std::unique_ptr<Network> network;
+  std::unique_ptr<runtime::Network> network;
   CertificateExpiry certificate_expiry;
 };
 
 struct ClientNetworks {
   struct Port {
-    std::unique_ptr<Network> network;
+    std::unique_ptr<runtime::Network> network;
     bool is_encrypted = false;  // If true, the port serves only TLS clients.
   };
 
   std::map<std::string, Port> ports;  // Holds one port for each client and metrics address of the settings.
   // Each of these two networks is set if the corresponding address in Settings::zookeeper is set.
-  std::unique_ptr<Network> zookeeper;
-  std::unique_ptr<Network> secure_zookeeper;
+  std::unique_ptr<runtime::Network> zookeeper;
+  std::unique_ptr<runtime::Network> secure_zookeeper;
   CertificateExpiry certificate_expiry;
 };
 
@@ -89,11 +92,11 @@ struct ClientPortEvents {
 
 // NodeParts holds the objects that a member's Raft node uses. All of them must outlive the node.
 struct NodeParts {
-  StateMachine& machine;
-  NodeObserver& observer;
+  runtime::StateMachine& machine;
+  runtime::NodeObserver& observer;
   // Takes the network for peer traffic, and returns a wrapper around it for the node to use. The wrapper lets the
   // member serve HTTP requests on the same port as Raft traffic.
-  std::function<std::unique_ptr<Network>(Network&)> wrap_network;
+  std::function<std::unique_ptr<runtime::Network>(runtime::Network&)> wrap_network;
 };
 
 // RunningNode is a started Raft node (a Group), with its files, directory lock and network. The destructor shuts it
@@ -101,9 +104,9 @@ struct NodeParts {
 class RunningNode {
  public:
   virtual ~RunningNode() = default;
-  virtual Group& group() = 0;
+  virtual runtime::Group& group() = 0;
   // Returns the recorder that captures the Raft node's execution for replay, or null if recording is off.
-  virtual Recorder* recorder() = 0;
+  virtual runtime::Recorder* recorder() = 0;
   // Returns an error for each of the Raft node's directories that other OS users can access.
   virtual std::vector<absl::Status> exposed_directories() const = 0;
 };
@@ -124,9 +127,9 @@ class MemberEnvironment {
 
   // ---- The clock, scheduler and other resources of the member's process.
 
-  virtual Clock& clock() = 0;
-  virtual Scheduler& scheduler() = 0;
-  virtual Entropy& entropy() = 0;
+  virtual runtime::Clock& clock() = 0;
+  virtual runtime::Scheduler& scheduler() = 0;
+  virtual runtime::Entropy& entropy() = 0;
   virtual std::unique_ptr<Executor> MakeExecutor() = 0;
   // Adds the metrics of the process and of its event loop.
   virtual void AddProcessMetrics(MetricsText& metrics) const = 0;
@@ -141,7 +144,7 @@ class MemberEnvironment {
   // ---- Files. Every error names its path.
 
   // Returns a Files object rooted at `path`. The directory is created if it is missing.
-  virtual absl::StatusOr<std::unique_ptr<Files>> OpenDirectory(const std::string& path) = 0;
+  virtual absl::StatusOr<std::unique_ptr<runtime::Files>> OpenDirectory(const std::string& path) = 0;
   // Creates `path` if it is missing, and locks it. Errors: Unavailable if it is locked already.
   virtual absl::StatusOr<std::unique_ptr<DirectoryLock>> LockDirectory(const std::string& path) = 0;
   // Denies other users access to a directory.
@@ -183,15 +186,16 @@ class MemberEnvironment {
   // Locks `options.directory` and starts a Raft node (a Group) on it. `settings` say how its connections are
   // secured and whether it records its execution for replay. Errors: those of opening and locking the directory, of
   // Group::Open and of Group::Start.
-  virtual absl::StatusOr<std::unique_ptr<RunningNode>> StartNode(const Settings& settings, const GroupOptions& options,
+  virtual absl::StatusOr<std::unique_ptr<RunningNode>> StartNode(const Settings& settings,
+                                                                 const runtime::GroupOptions& options,
                                                                  const NodeParts& parts) = 0;
   // A forced start does a leader's work without a node (forced_revision.h). It reports that `node` is about to take a
   // new term and commit its log, and each command that it is about to apply to `state`.
-  virtual void OnOfflineElection(const LogIdentity& /*node*/) {}
-  virtual void OnOfflineCommand(const LogIdentity& /*node*/, const std::shared_ptr<kvsm::Machine>& /*state*/,
-                                const Command& /*command*/) {}
+  virtual void OnOfflineElection(const runtime::LogIdentity& /*node*/) {}
+  virtual void OnOfflineCommand(const runtime::LogIdentity& /*node*/, const std::shared_ptr<kvsm::Machine>& /*state*/,
+                                const runtime::Command& /*command*/) {}
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_ENVIRONMENT_H_

@@ -16,34 +16,35 @@
 #include "server/member/keys_on_disk.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
-using OfflineWork = std::function<absl::Status(OfflineFiles&, DataDirectory&)>;
+using OfflineWork = std::function<absl::Status(runtime::OfflineFiles&, runtime::DataDirectory&)>;
 
-absl::Status WithNodeFiles(MemberEnvironment& env, const Settings& settings, const LogIdentity& node,
+absl::Status WithNodeFiles(MemberEnvironment& env, const Settings& settings, const runtime::LogIdentity& node,
                            const OfflineWork& work) {
   const std::string path = settings.data_dir + "/member";
   const auto files = env.OpenDirectory(path);
   if (!files.ok()) return files.status();
   const auto lock = env.LockDirectory(path);
   if (!lock.ok()) return lock.status();
-  OfflineFiles offline(**files, "");
-  auto data = OpenDataDirectory(offline, env.entropy(), {.identity = node, .segment_bytes = settings.segment_bytes});
+  runtime::OfflineFiles offline(**files, "");
+  auto data =
+      runtime::OpenDataDirectory(offline, env.entropy(), {.identity = node, .segment_bytes = settings.segment_bytes});
   const absl::Status status = data.ok() ? work(offline, *data) : data.status();
   if (status.ok()) return status;
-  return WithRemedy({status.code(), absl::StrCat(path, ": ", status.message())}, RemedyOf(status));
+  return runtime::WithRemedy({status.code(), absl::StrCat(path, ": ", status.message())}, runtime::RemedyOf(status));
 }
 
 // Returns the state with which the node would start.
-absl::StatusOr<State> StateAtStart(const DataDirectory& data, NodeId id) {
+absl::StatusOr<State> StateAtStart(const runtime::DataDirectory& data, NodeId id) {
   DurableState durable{data.stored.term, data.stored.voted_for, {}, data.stored.log};
   durable.snapshot = data.snapshots->current().value_or(Snapshot{{}, data.stored.log.configurations().front(), 0});
   EffectSink effects;
   return Start(id, {}, 0, durable, effects);
 }
 
-absl::Status CommitOffline(OfflineFiles& files, DataDirectory& data) {
+absl::Status CommitOffline(runtime::OfflineFiles& files, runtime::DataDirectory& data) {
   absl::Status result = absl::InternalError("the log write did not finish");
   data.log->Commit([&result](const absl::Status& status) { result = status; });
   files.Settle();
@@ -62,8 +63,8 @@ absl::Status WritePending(kvsm::Machine& machine, kvsm::Storage* storage) {
 }
 
 // Gives `machine`, which is empty and uses `storage`, the state after the last entry of the log.
-absl::Status ReplayLog(MemberEnvironment& env, const LogIdentity& node, DataDirectory& data, const State& start,
-                       KvMachine& machine, kvsm::Storage* storage) {
+absl::Status ReplayLog(MemberEnvironment& env, const runtime::LogIdentity& node, runtime::DataDirectory& data,
+                       const State& start, KvMachine& machine, kvsm::Storage* storage) {
   if (data.snapshots->current().has_value()) {
     const auto source = data.snapshots->OpenCurrent();
     if (!source.ok()) return source.status();
@@ -77,7 +78,7 @@ absl::Status ReplayLog(MemberEnvironment& env, const LogIdentity& node, DataDire
     if (start.log.At(index).kind != EntryKind::kCommand) continue;
     const auto payloads = data.log->Read(index, index);
     if (!payloads.ok()) return payloads.status();
-    const Command command{index, start.log.At(index).term, payloads->front().bytes.view()};
+    const runtime::Command command{index, start.log.At(index).term, payloads->front().bytes.view()};
     if (status = kvsm::CheckSupportedCommand(command.bytes); !status.ok()) return status;
     env.OnOfflineCommand(node, keys, command);
     std::string reply;
@@ -87,8 +88,8 @@ absl::Status ReplayLog(MemberEnvironment& env, const LogIdentity& node, DataDire
   return status;
 }
 
-absl::Status RaiseInFiles(MemberEnvironment& env, const Settings& settings, const LogIdentity& node,
-                          const LogLines& log, OfflineFiles& files, DataDirectory& data) {
+absl::Status RaiseInFiles(MemberEnvironment& env, const Settings& settings, const runtime::LogIdentity& node,
+                          const LogLines& log, runtime::OfflineFiles& files, runtime::DataDirectory& data) {
   const auto start = StateAtStart(data, node.node);
   if (!start.ok()) return start.status();
   // A learner may hold an entry of the current term that this node has sent but not stored.
@@ -103,7 +104,7 @@ absl::Status RaiseInFiles(MemberEnvironment& env, const Settings& settings, cons
   if (!scratch.ok()) return scratch.status();
   KvMachine machine(*scratch);
   if (status = ReplayLog(env, node, data, *start, machine, scratch->get()); !status.ok()) return status;
-  const std::unique_ptr<SnapshotSource> image = machine.Freeze();
+  const std::unique_ptr<runtime::SnapshotSource> image = machine.Freeze();
   const Raise raise{.wall_millis = env.clock().ReadWallMillis()};
   const auto revision = raise.From(machine.state()->revision(), "revision");
   if (!revision.ok()) return revision.status();
@@ -123,29 +124,33 @@ absl::Status RaiseInFiles(MemberEnvironment& env, const Settings& settings, cons
 
 }  // namespace
 
-absl::StatusOr<bool> IsStoredAsOnlyVoter(MemberEnvironment& env, const Settings& settings, const LogIdentity& node) {
+absl::StatusOr<bool> IsStoredAsOnlyVoter(MemberEnvironment& env, const Settings& settings,
+                                         const runtime::LogIdentity& node) {
   bool is_only_voter = false;
-  const absl::Status status = WithNodeFiles(env, settings, node, [&](OfflineFiles&, DataDirectory& data) {
-    // A snapshot that is ahead of the log replaces it. The disk engine needs none for the entries that the log lacks.
-    const std::optional<Snapshot>& snapshot = data.snapshots->current();
-    const Log& stored = data.stored.log;
-    const bool is_replaced = snapshot.has_value() && snapshot->last_included.index >= stored.base_index() &&
-                             !stored.Matches(snapshot->last_included);
-    const Configuration& latest = (is_replaced ? snapshot->configuration : stored.configuration()).configuration;
-    is_only_voter = !latest.joint() && latest.voters == NodeSet{node.node};
-    return absl::OkStatus();
-  });
+  const absl::Status status =
+      WithNodeFiles(env, settings, node, [&](runtime::OfflineFiles&, runtime::DataDirectory& data) {
+        // A snapshot that is ahead of the log replaces it. The disk engine needs none for the entries that the log
+        // lacks.
+        const std::optional<Snapshot>& snapshot = data.snapshots->current();
+        const Log& stored = data.stored.log;
+        const bool is_replaced = snapshot.has_value() && snapshot->last_included.index >= stored.base_index() &&
+                                 !stored.Matches(snapshot->last_included);
+        const Configuration& latest = (is_replaced ? snapshot->configuration : stored.configuration()).configuration;
+        is_only_voter = !latest.joint() && latest.voters == NodeSet{node.node};
+        return absl::OkStatus();
+      });
   if (!status.ok()) return status;
   return is_only_voter;
 }
 
-absl::Status RaiseStoredRevision(MemberEnvironment& env, const Settings& settings, const LogIdentity& node,
+absl::Status RaiseStoredRevision(MemberEnvironment& env, const Settings& settings, const runtime::LogIdentity& node,
                                  const LogLines& log) {
-  absl::Status status = WithNodeFiles(env, settings, node, [&](OfflineFiles& files, DataDirectory& data) {
-    return RaiseInFiles(env, settings, node, log, files, data);
-  });
+  absl::Status status =
+      WithNodeFiles(env, settings, node, [&](runtime::OfflineFiles& files, runtime::DataDirectory& data) {
+        return RaiseInFiles(env, settings, node, log, files, data);
+      });
   status.Update(RemoveRetiredKeys(env, settings));
   return status;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

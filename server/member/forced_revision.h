@@ -15,17 +15,18 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns true if the node in `member/` is the only voter of its latest configuration.
 // Errors: those of opening the node's files.
-absl::StatusOr<bool> IsStoredAsOnlyVoter(MemberEnvironment& env, const Settings& settings, const LogIdentity& node);
+absl::StatusOr<bool> IsStoredAsOnlyVoter(MemberEnvironment& env, const Settings& settings,
+                                         const runtime::LogIdentity& node);
 
 // Requires: IsStoredAsOnlyVoter, and `keys/` has been saved as a snapshot and removed (keys_on_disk.h).
 // Errors: those of opening the node's files; FailedPrecondition for a command of a later release; disk errors.
-absl::Status RaiseStoredRevision(MemberEnvironment& env, const Settings& settings, const LogIdentity& node,
+absl::Status RaiseStoredRevision(MemberEnvironment& env, const Settings& settings, const runtime::LogIdentity& node,
                                  const LogLines& log);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_FORCED_REVISION_H_

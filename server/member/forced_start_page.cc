@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 ForcedStartPage::ForcedStartPage(MemberEnvironment& env)
     : text_(absl::StrCat(kPrefix, env.entropy().Draw(), "\n")),
@@ -21,7 +21,7 @@ ForcedStartPage::ForcedStartPage(MemberEnvironment& env)
                .counters = {}},
       server_(service_) {}
 
-absl::Status ForcedStartPage::Listen(Network& network, const Settings& settings) {
+absl::Status ForcedStartPage::Listen(runtime::Network& network, const Settings& settings) {
   if (!settings.has_peer_port) return absl::OkStatus();
   for (const Url& url : settings.listen_peers) {
     if (const auto address = server_.Listen(network, url.address, url.is_secure); !address.ok())
@@ -30,4 +30,4 @@ absl::Status ForcedStartPage::Listen(Network& network, const Settings& settings)
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

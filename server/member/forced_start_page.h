@@ -12,7 +12,7 @@
 #include "server/member/environment.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ForcedStartPage {
  public:
@@ -25,7 +25,7 @@ class ForcedStartPage {
   explicit ForcedStartPage(MemberEnvironment& env);
 
   // Serves the page until this object is destroyed. `network` must outlive it. Errors: those of the addresses.
-  absl::Status Listen(Network& network, const Settings& settings);
+  absl::Status Listen(runtime::Network& network, const Settings& settings);
 
   // Returns the page's text, which is random, so that a member notices if it has reached itself under another address.
   const std::string& text() const { return text_; }
@@ -39,6 +39,6 @@ class ForcedStartPage {
   HttpServer server_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_FORCED_START_PAGE_H_

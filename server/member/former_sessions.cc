@@ -16,7 +16,7 @@
 #include "kvsm/znodes/row_format.h"
 #include "kvsm/znodes/state.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::AlarmRequest;
@@ -52,7 +52,7 @@ void AddStandIn(std::vector<std::string>& batches) {
 // not know which of them succeed, so it ends a session in every epoch that it may have. A wrong epoch has no effect.
 class SessionFinder final : private kvsm::ImageParser::Handler {
  public:
-  absl::Status ReadSnapshot(SnapshotStore& snapshots) {
+  absl::Status ReadSnapshot(runtime::SnapshotStore& snapshots) {
     constexpr size_t kPieceBytes = 1 << 20;
     const auto source = snapshots.OpenCurrent();
     if (!source.ok()) return source.status();
@@ -139,7 +139,7 @@ class SessionFinder final : private kvsm::ImageParser::Handler {
 
 }  // namespace
 
-absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& data) {
+absl::StatusOr<std::vector<std::string>> SessionEndingCommands(runtime::DataDirectory& data) {
   SessionFinder finder;
   const Log& log = data.stored.log;
   Index next = log.first_index();
@@ -151,7 +151,7 @@ absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& da
     if (log.At(next).kind != EntryKind::kCommand) continue;
     const auto payloads = data.log->Read(next, next);
     if (!payloads.ok()) return payloads.status();
-    for (const Payload& payload : *payloads) finder.ReadCommand(payload.bytes.view());
+    for (const runtime::Payload& payload : *payloads) finder.ReadCommand(payload.bytes.view());
   }
   return finder.Commands();
 }
@@ -177,4 +177,4 @@ std::vector<std::string> SessionEnder::NextBatches(const znodes::State& state) {
   return batches;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

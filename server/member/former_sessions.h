@@ -19,11 +19,11 @@ namespace lockstep::znodes {
 class State;
 }  // namespace lockstep::znodes
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns commands that leave no session to resume if they are applied after the whole log of `data`. There are none if
 // the snapshot and the log have no znodes. Errors: those of reading the snapshot and the log.
-absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& data);
+absl::StatusOr<std::vector<std::string>> SessionEndingCommands(runtime::DataDirectory& data);
 
 // SessionEnder does the same for a running member, whose observers may be serving clients meanwhile. It first opens the
 // stand-in, at which every server stops serving the sessions that exist (server/zookeeper/recovery_gate.h). It then
@@ -43,6 +43,6 @@ class SessionEnder {
   std::optional<std::vector<int64_t>> sessions_;  // Holds the ids of the sessions to end.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_FORMER_SESSIONS_H_

@@ -8,7 +8,7 @@
 #include "kvsm/znodes/recovered_sessions.h"
 #include "kvsm/znodes/test_state.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class SessionEnderTest : public testing::Test {
@@ -48,4 +48,4 @@ TEST_F(SessionEnderTest, EndsAlthoughObserversKeepOpeningSessions) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -5,7 +5,7 @@
 #include "kvsm/znodes/batch.h"
 #include "kvsm/znodes/request.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Removes the data from a create or setData operation and returns true. Returns false for any other operation.
@@ -51,4 +51,4 @@ std::optional<std::string> RefuseNewData(std::string_view batch) {
   return znodes::WithNoSpace(refused);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -8,12 +8,12 @@
 #include <string>
 #include <string_view>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns a batch (kvsm/znodes/batch.h) in which every create and setData fails with kNoSpace and has lost its
 // data, and all other records are unchanged. Returns nothing if `batch` has no such request or is malformed.
 std::optional<std::string> RefuseNewData(std::string_view batch);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_FULL_DISK_BATCH_H_

@@ -7,7 +7,7 @@
 #include "kvsm/memory/memory_engine.h"
 #include "kvsm/testing/znode_writer.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::ZnodeData;
@@ -39,4 +39,4 @@ TEST(FullDiskBatchTest, RequestsThatHaveLostTheirDataFailAndTheOthersTakeEffect)
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

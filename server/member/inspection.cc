@@ -20,7 +20,7 @@
 #include "server/member/restore/restored_member.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class Inspector {
@@ -46,8 +46,8 @@ class Inspector {
       return absl::FailedPreconditionError("these are etcd's files: import them with 'lockstepd restore'");
     }
     if (absl::Status status = CheckMemberFiles(env_, settings_); !status.ok()) return status;
-    ReadOnlyFiles node(**files, "member/");
-    const auto identity = FindUsedIdentity(node);
+    runtime::ReadOnlyFiles node(**files, "member/");
+    const auto identity = runtime::FindUsedIdentity(node);
     if (!identity.ok()) return identity.status();
     return identity->has_value() && result_.record.has_value() ? ReadNode(node, *result_.record)
                                                                : Reach(Inspection::Stage::kUnused);
@@ -62,11 +62,11 @@ class Inspector {
     return absl::OkStatus();
   }
 
-  absl::Status ReadRestore(Files& files) {
+  absl::Status ReadRestore(runtime::Files& files) {
     result_.stage = Inspection::Stage::kRestored;
     result_.record.reset();
     const bool is_packed = Has(kPackedDirectory);
-    ReadOnlyFiles restore(files, is_packed ? absl::StrCat(kPackedDirectory, "/") : "");
+    runtime::ReadOnlyFiles restore(files, is_packed ? absl::StrCat(kPackedDirectory, "/") : "");
     absl::Status plan = ReadPlan(restore).status();
     if (absl::IsAborted(plan) || absl::IsDataLoss(plan))
       return UnfinishedRestoreError(env_, result_.directory, std::string(plan.message()));
@@ -74,21 +74,22 @@ class Inspector {
     return is_packed ? CheckRestoredAlone(files, result_.directory) : absl::OkStatus();
   }
 
-  absl::Status ReadNode(Files& node, const MemberRecord& record) {
-    if (record.next_cluster_id != 0 && FindCluster(node).value_or(0) == record.next_cluster_id) {
+  absl::Status ReadNode(runtime::Files& node, const MemberRecord& record) {
+    if (record.next_cluster_id != 0 && runtime::FindCluster(node).value_or(0) == record.next_cluster_id) {
       return absl::AbortedError("--force-new-cluster was interrupted: start this member again, which completes it");
     }
-    const auto data = OpenDataDirectory(node, env_.entropy(),
-                                        {.identity = {record.cluster_id, 0, record.self}, .may_be_refused = true});
+    const auto data = runtime::OpenDataDirectory(
+        node, env_.entropy(), {.identity = {record.cluster_id, 0, record.self}, .may_be_refused = true});
     if (!data.ok()) return data.status();
-    if (absl::Status status = CheckRecordedKind(node, MachineKind::kPlain); !status.ok()) return status;
+    if (absl::Status status = runtime::CheckRecordedKind(node, runtime::MachineKind::kPlain); !status.ok())
+      return status;
     const auto state = ReadKeys(record.cluster_id);
     if (!state.ok()) return state.status();
     const Log& log = data->stored.log;
-    const auto goes_on = GoesOnFrom(*state, data->snapshots->current(), log);
-    if (!goes_on.ok() && !IsAheadOfLog(*state, data->stored)) return goes_on.status();
+    const auto goes_on = runtime::GoesOnFrom(*state, data->snapshots->current(), log);
+    if (!goes_on.ok() && !runtime::IsAheadOfLog(*state, data->stored)) return goes_on.status();
     if (!goes_on.value_or(true) && data->snapshots->checkpoint_form().empty()) {
-      if (absl::Status status = VerifyCurrentSnapshot(*data->snapshots); !status.ok()) return status;
+      if (absl::Status status = runtime::VerifyCurrentSnapshot(*data->snapshots); !status.ok()) return status;
     }
     const Snapshot snapshot = data->snapshots->current().value_or(Snapshot());
     if (snapshot.last_included.term > data->stored.term)
@@ -110,20 +111,22 @@ class Inspector {
     auto database = OpenKeys(env_, settings_, log_);
     if (!database.ok()) return database.status();
     KvMachine machine(*std::move(database));
-    std::vector<Note> notes;
+    std::vector<runtime::Note> notes;
     auto state = machine.durable()->Open(notes);
-    if (absl::Status status = CheckClusterNote(notes, cluster); !status.ok()) return status;
+    if (absl::Status status = runtime::CheckClusterNote(notes, cluster); !status.ok()) return status;
     return state;
   }
 
   // Returns an error if the directory itself knows that it has lost entries.
   absl::Status ReadRoster(NodeId self) {
     const std::string node = result_.directory + "/member/";
-    result_.roster = roster::Decode(env_.ReadFile(node + "testimonies").value_or("")).value_or(roster::Roster());
+    result_.roster =
+        runtime::roster::Decode(env_.ReadFile(node + "testimonies").value_or("")).value_or(runtime::roster::Roster());
     if (result_.roster.owner == self) result_.committed = result_.roster.Find(self).heard.committed;
     if (const auto why = env_.ReadFile(node + "refused"); why.ok()) return absl::DataLossError(*why);
     if (result_.last.index >= result_.committed)
-      return result_.roster.owner == self ? roster::CheckFloor(result_.roster, result_.last) : absl::OkStatus();
+      return result_.roster.owner == self ? runtime::roster::CheckFloor(result_.roster, result_.last)
+                                          : absl::OkStatus();
     return absl::DataLossError(
         absl::StrCat("the log is an older copy: this member had committed entry ", result_.committed));
   }
@@ -148,4 +151,4 @@ Inspection InspectDirectory(MemberEnvironment& env, const std::string& directory
   return result;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

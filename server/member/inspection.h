@@ -14,7 +14,7 @@
 #include "server/member/member_file.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct Inspection {
   enum class Stage : uint8_t {
@@ -35,7 +35,7 @@ struct Inspection {
   Log log;
   Index committed = 0;  // The member had committed at least this entry.
   Configuration members;
-  roster::Roster roster;
+  runtime::roster::Roster roster;
 };
 
 // Returns true if the engine would open or refuse a `keys/` with an entry of this name, instead of creating a database.
@@ -46,6 +46,6 @@ bool ShowsDatabase(const std::string& name);
 Inspection InspectDirectory(MemberEnvironment& env, const std::string& directory, bool has_database,
                             const LogLines& log);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_INSPECTION_H_

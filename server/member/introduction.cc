@@ -7,7 +7,7 @@
 #include "server/member/join.h"
 #include "server/member/restore/etcd_advice.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Each further attempt waits this much longer, in case the link is slow.
@@ -17,7 +17,7 @@ constexpr int kJoinAttempts = 10;
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Introduction>> Introduction::Start(MemberEnvironment& env, Network& network,
+absl::StatusOr<std::unique_ptr<Introduction>> Introduction::Start(MemberEnvironment& env, runtime::Network& network,
                                                                   const Settings& settings, Done done) {
   if (absl::Status status = RefuseEtcdDirectory(env, settings); !status.ok()) return status;
   if (absl::Status status = CheckInitialCluster(settings); !status.ok()) return status;
@@ -26,7 +26,8 @@ absl::StatusOr<std::unique_ptr<Introduction>> Introduction::Start(MemberEnvironm
   return introduction;
 }
 
-Introduction::Introduction(Scheduler& scheduler, Network& network, const Settings& settings, Done done)
+Introduction::Introduction(runtime::Scheduler& scheduler, runtime::Network& network, const Settings& settings,
+                           Done done)
     : scheduler_(scheduler), network_(network), settings_(settings), done_(std::move(done)), timer_(scheduler) {}
 
 void Introduction::Ask() {
@@ -83,4 +84,4 @@ void Introduction::DecideAsJoiner() {
 
 void Introduction::Finish(const absl::StatusOr<MemberRecord>& record) { std::exchange(done_, nullptr)(record); }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -22,7 +22,7 @@
 #include "server/member/members_page.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Introduction {
  public:
@@ -32,11 +32,11 @@ class Introduction {
 
   // `env`, `network` and `settings` must outlive the result. Errors: FailedPrecondition if the data directory
   // belongs to an etcd member; those of CheckInitialCluster.
-  static absl::StatusOr<std::unique_ptr<Introduction>> Start(MemberEnvironment& env, Network& network,
+  static absl::StatusOr<std::unique_ptr<Introduction>> Start(MemberEnvironment& env, runtime::Network& network,
                                                              const Settings& settings, Done done);
 
  private:
-  Introduction(Scheduler& scheduler, Network& network, const Settings& settings, Done done);
+  Introduction(runtime::Scheduler& scheduler, runtime::Network& network, const Settings& settings, Done done);
 
   // Requests /members from all other members of the initial cluster in parallel.
   void Ask();
@@ -46,8 +46,8 @@ class Introduction {
   void DecideAsJoiner();
   void Finish(const absl::StatusOr<MemberRecord>& record);
 
-  Scheduler& scheduler_;
-  Network& network_;
+  runtime::Scheduler& scheduler_;
+  runtime::Network& network_;
   const Settings& settings_;
   Done done_;
   int attempts_ = 0;
@@ -56,9 +56,9 @@ class Introduction {
   std::vector<MembersPage> pages_;  // Collects the responses of the current attempt.
   std::string errors_;              // Collects the errors of the current attempt's failed requests.
   absl::Status last_refusal_;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_

@@ -11,7 +11,7 @@
 #include "runtime/remedy.h"
 #include "server/etcd/service/member_id.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 std::string PeerUrl(const Settings& settings, const std::string& address) {
@@ -100,26 +100,26 @@ absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const Mem
     std::sort(urls.begin(), urls.end());
     if (urls != settings.peer_urls) continue;
     if (!member.client_urls.empty()) {
-      return WithRemedy(absl::FailedPreconditionError(
-                            absl::StrFormat("member %x has been started before, and its files are not in %s. If they "
-                                            "are lost, remove it (etcdctl member remove %x) and add it again",
-                                            member.id, settings.data_dir, member.id)),
-                        {Remedy::Action::kRepairFiles});
+      return runtime::WithRemedy(absl::FailedPreconditionError(absl::StrFormat(
+                                     "member %x has been started before, and its files are not in %s. If they "
+                                     "are lost, remove it (etcdctl member remove %x) and add it again",
+                                     member.id, settings.data_dir, member.id)),
+                                 {runtime::Remedy::Action::kRepairFiles});
     }
     return MakeRecord(settings, page.cluster_id, page.members, member.id);
   }
   if (std::ranges::any_of(page.members, [](const ListedMember& member) { return member.peer_urls.empty(); })) {
-    return WithRemedy(
+    return runtime::WithRemedy(
         absl::FailedPreconditionError(absl::StrCat(
             "the member that has answered is still replaying its log, and cannot tell who has the peer URLs ",
             absl::StrJoin(settings.peer_urls, ","), ": start a majority of the members, and then this one again")),
-        {Remedy::Action::kRepeat});
+        {runtime::Remedy::Action::kRepeat});
   }
-  return WithRemedy(absl::FailedPreconditionError(
-                        absl::StrCat("the cluster has no member with the peer URLs ",
-                                     absl::StrJoin(settings.peer_urls, ","), ": add it first (etcdctl member add ",
-                                     settings.name, " --peer-urls=", absl::StrJoin(settings.peer_urls, ","), ")")),
-                    {Remedy::Action::kAddMember});
+  return runtime::WithRemedy(absl::FailedPreconditionError(absl::StrCat(
+                                 "the cluster has no member with the peer URLs ",
+                                 absl::StrJoin(settings.peer_urls, ","), ": add it first (etcdctl member add ",
+                                 settings.name, " --peer-urls=", absl::StrJoin(settings.peer_urls, ","), ")")),
+                             {runtime::Remedy::Action::kAddMember});
 }
 
 absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const std::vector<MembersPage>& pages) {
@@ -137,9 +137,9 @@ absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const std
     if (!record.ok()) refusal = record.status();
   }
   if (!refusal.ok()) return refusal;
-  return WithRemedy(
+  return runtime::WithRemedy(
       absl::FailedPreconditionError("the members disagree about who has these peer URLs: try again in a moment"),
-      {Remedy::Action::kRepeat});
+      {runtime::Remedy::Action::kRepeat});
 }
 
 absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& page) {
@@ -153,12 +153,12 @@ absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& p
       listed == page.members.end() && std::any_of(page.members.begin(), page.members.end(),
                                                   [self](const ListedMember& member) { return member.id > self; });
   if (!is_known && !was_removed) return absl::OkStatus();
-  return WithRemedy(
+  return runtime::WithRemedy(
       absl::FailedPreconditionError(absl::StrFormat(
           "member %x has already been bootstrapped, and its files are not in %s. If they are lost, remove "
           "it (etcdctl member remove %x), add it again, and start it with --initial-cluster-state=existing",
           self, settings.data_dir, self)),
-      {Remedy::Action::kRepairFiles});
+      {runtime::Remedy::Action::kRepairFiles});
 }
 
 absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& env, const Settings& settings) {
@@ -174,7 +174,7 @@ absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& en
   if (*has_files) {
     auto files = env.OpenDirectory(folder);
     if (!files.ok()) return files.status();
-    const auto founding = ReadFounding(**files);
+    const auto founding = runtime::ReadFounding(**files);
     // What is wrong with the files, the node says when it opens them.
     if (!founding.ok() || founding->formed || !founding->disks.empty()) return record;
   }
@@ -200,11 +200,11 @@ absl::Status CheckOwnDirectory(const Settings& settings, const MemberRecord& rec
     is_another = true;
   }
   if (!is_another || !settings.initial_cluster.contains(settings.name)) return absl::OkStatus();
-  return WithRemedy(
+  return runtime::WithRemedy(
       absl::FailedPreconditionError(absl::StrCat(
           settings.data_dir, " belongs to the member ", record.name, ", but the flags describe another member, ",
           settings.name, ". Give each member its own data directory; a new member starts with an empty one")),
-      {Remedy::Action::kRepairFiles});
+      {runtime::Remedy::Action::kRepairFiles});
 }
 
 Settings WithRecord(Settings settings, const MemberRecord& record) {
@@ -215,4 +215,4 @@ Settings WithRecord(Settings settings, const MemberRecord& record) {
   return settings;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

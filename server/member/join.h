@@ -14,7 +14,7 @@
 #include "server/member/members_page.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns "host:port" of each valid URL.
 std::set<std::string> AddressesOf(const std::vector<std::string>& urls);
@@ -54,6 +54,6 @@ absl::Status CheckOwnDirectory(const Settings& settings, const MemberRecord& rec
 // do.
 Settings WithRecord(Settings settings, const MemberRecord& record);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_JOIN_H_

@@ -8,7 +8,7 @@
 #include "runtime/storage/stamp/stamp.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr const char* kKeysDirectory = "/keys";
@@ -37,11 +37,12 @@ absl::Status SaveKeys(MemberEnvironment& env, const Settings& settings, const Me
   if (!files.ok()) return files.status();
   const auto lock = env.LockDirectory(directory);
   if (!lock.ok()) return lock.status();
-  const DataDirectoryOptions options{.identity = {record.cluster_id, 0, record.self},
-                                     .segment_bytes = settings.segment_bytes,
-                                     .may_be_refused = settings.forces_new_cluster && !record.was_forced,
-                                     .on_torn_write = [&log](const std::string& message) { log.Warn(message); }};
-  return SaveSnapshot(**files, env.entropy(), options, machine);
+  const runtime::DataDirectoryOptions options{
+      .identity = {record.cluster_id, 0, record.self},
+      .segment_bytes = settings.segment_bytes,
+      .may_be_refused = settings.forces_new_cluster && !record.was_forced,
+      .on_torn_write = [&log](const std::string& message) { log.Warn(message); }};
+  return runtime::SaveSnapshot(**files, env.entropy(), options, machine);
 }
 
 }  // namespace
@@ -83,7 +84,7 @@ absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings
 
 absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings) {
   const auto files = env.OpenDirectory(settings.data_dir);
-  const absl::Status status = files.ok() ? RemoveStamps(**files, kRetiredKeysDirectory + 1) : files.status();
+  const absl::Status status = files.ok() ? runtime::RemoveStamps(**files, kRetiredKeysDirectory + 1) : files.status();
   return status.ok() ? env.RemoveEngine(settings.data_dir + kRetiredKeysDirectory) : status;
 }
 
@@ -97,4 +98,4 @@ absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings) {
   return status.ok() ? RemoveRetiredKeys(env, settings) : status;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

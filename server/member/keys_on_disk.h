@@ -16,7 +16,7 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Opens the disk engine, or returns null if `settings` select the memory engine. `env` and `log` must outlive the
 // result.
@@ -43,6 +43,6 @@ absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings);
 // directory and deleting it.
 absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_KEYS_ON_DISK_H_

@@ -9,7 +9,7 @@
 #include "server/member/join.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kForgetMicros = 10'000'000;
@@ -22,13 +22,13 @@ absl::StatusOr<Url> FirstUrl(const Urls& urls) {
 }
 
 // An address that a caller has merely announced does not count. The count of bytes begins anew with each address.
-bool HasReached(const Peers& peers, NodeId member) {
+bool HasReached(const runtime::Peers& peers, NodeId member) {
   return peers.IsAddressSet(member) && peers.traffic()[member].sent_bytes > 0;
 }
 
 // Returns the addresses at which `member` may be found if its URLs are mistyped: the one at which `node` has reached
 // it, or else some that `stored` has.
-std::set<std::string> FindFallbacks(Group& node, const MemberRecord& stored, NodeId member) {
+std::set<std::string> FindFallbacks(runtime::Group& node, const MemberRecord& stored, NodeId member) {
   // A certificate for a former host must not be accepted after a restart.
   if (member == stored.self || node.options().checks_certificate_hosts) return {};
   if (HasReached(node.peers(), member)) return {node.peers().AddressOf(member)};
@@ -52,7 +52,7 @@ bool MayBeNeeded(const State& state, NodeId member) {
   return false;
 }
 
-MemberAddresses::MemberAddresses(MemberEnvironment& env, const LogLines& log, MemberBook& book, Group& node)
+MemberAddresses::MemberAddresses(MemberEnvironment& env, const LogLines& log, MemberBook& book, runtime::Group& node)
     : env_(env), log_(log), book_(book), node_(node), timer_(env.scheduler()) {}
 
 void MemberAddresses::Check() {
@@ -205,4 +205,4 @@ void MemberAddresses::Learn(const MembersPage& page) {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

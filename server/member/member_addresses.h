@@ -15,7 +15,7 @@
 #include "server/member/members_page.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns true if `member` is in the committed Raft configuration of `state` or in a later one. The cluster may
 // then need it for a quorum, even if it has been removed from the member table.
@@ -24,7 +24,7 @@ bool MayBeNeeded(const State& state, NodeId member);
 class MemberAddresses {
  public:
   // All references must outlive this object.
-  MemberAddresses(MemberEnvironment& env, const LogLines& log, MemberBook& book, Group& node);
+  MemberAddresses(MemberEnvironment& env, const LogLines& log, MemberBook& book, runtime::Group& node);
 
   // Updates the addresses in member.json if they may be out of date; call it periodically. From the first call until
   // Stop, other addresses of the members that are unreachable are tried too.
@@ -51,8 +51,8 @@ class MemberAddresses {
   MemberEnvironment& env_;
   const LogLines& log_;
   MemberBook& book_;
-  Group& node_;
-  Lifetime lifetime_;
+  runtime::Group& node_;
+  runtime::Lifetime lifetime_;
   bool has_failed_to_store_ = false;  // If true, the last write of the addresses failed, which has been logged.
   // If true, an address that differs from the member table is kept for now, and must be compared again.
   bool has_postponed_ = false;
@@ -61,9 +61,9 @@ class MemberAddresses {
   // The last page has listed these addresses. They are newer than the table if this member has missed an update.
   std::map<NodeId, std::set<std::string>> reported_;
   std::map<NodeId, std::string> moved_;  // See LearnMove.
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_ADDRESSES_H_

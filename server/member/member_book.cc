@@ -4,11 +4,11 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void MemberBook::KeepAddresses(std::map<NodeId, std::string> addresses,
                                std::map<NodeId, std::set<std::string>> other_addresses, std::set<NodeId> awaited,
-                               Completion done) {
+                               runtime::Completion done) {
   record_.other_addresses = std::move(other_addresses);
   record_.awaited = std::move(awaited);
   record_.addresses = std::move(addresses);
@@ -25,7 +25,7 @@ absl::Status MemberBook::KeepHasUsers() {
   return *users_marked_;
 }
 
-void MemberBook::KeepHasZnodes(Completion done) {
+void MemberBook::KeepHasZnodes(runtime::Completion done) {
   if (!std::exchange(record_.has_znodes, true)) writer_.Save(std::move(done));
 }
 
@@ -36,14 +36,14 @@ absl::Status MemberBook::KeepHasLogNow() {
   return MarkFlag(env_, settings_.data_dir, &MemberRecord::has_log);
 }
 
-void MemberBook::KeepHasLog(Completion done) {
+void MemberBook::KeepHasLog(runtime::Completion done) {
   if (std::exchange(record_.has_log, true)) return done(absl::OkStatus());
   writer_.Save([this, done = std::move(done)](const absl::Status& status) {
     status.ok() ? done(status) : writer_.Mark(&MemberRecord::has_log, done);
   });
 }
 
-void MemberBook::ForgetSessionsToEnd(Completion done) {
+void MemberBook::ForgetSessionsToEnd(runtime::Completion done) {
   record_.has_sessions_to_end = false;
   writer_.Unmark(&MemberRecord::has_sessions_to_end, std::move(done));
 }
@@ -107,7 +107,7 @@ std::string MemberBook::NameOf(NodeId member) const {
   return known == record_.addresses.end() ? name : absl::StrCat(name, " (", known->second, ")");
 }
 
-absl::Status MemberBook::CheckMember(const Connection& connection) const {
+absl::Status MemberBook::CheckMember(const runtime::Connection& connection) const {
   absl::Status last = absl::PermissionDeniedError("no member is known");
   for (const auto& [id, address] : record_.addresses) {
     last = connection.CheckHost(address);
@@ -116,4 +116,4 @@ absl::Status MemberBook::CheckMember(const Connection& connection) const {
   return last;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -26,7 +26,7 @@
 #include "server/member/settings.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class MemberBook {
  public:
@@ -43,14 +43,14 @@ class MemberBook {
 
   // Replaces the peer addresses and the awaited members.
   void KeepAddresses(std::map<NodeId, std::string> addresses, std::map<NodeId, std::set<std::string>> other_addresses,
-                     std::set<NodeId> awaited, Completion done);
+                     std::set<NodeId> awaited, runtime::Completion done);
   // Records that the state machine holds znodes. If that is known already, `done` is not called.
-  void KeepHasZnodes(Completion done);
+  void KeepHasZnodes(runtime::Completion done);
   // Records that `member/` holds the files of a node that has begun to take part. If that is known already, `done` is
   // called at once.
-  void KeepHasLog(Completion done);
+  void KeepHasLog(runtime::Completion done);
   // Removes the marker of `has_sessions_to_end`.
-  void ForgetSessionsToEnd(Completion done);
+  void ForgetSessionsToEnd(runtime::Completion done);
   // Works like KeepHasLog, but blocks. Fails on a disk error.
   absl::Status KeepHasLogNow();
   // Records durably that the cluster is about to have users or roles, because no response may depend on them before
@@ -85,7 +85,7 @@ class MemberBook {
   // Returns a member's name and address, for use in messages.
   std::string NameOf(NodeId member) const;
   // Returns OK if the certificate of `connection` is valid for the host of a current or joining member.
-  absl::Status CheckMember(const Connection& connection) const;
+  absl::Status CheckMember(const runtime::Connection& connection) const;
 
  private:
   MemberEnvironment& env_;
@@ -98,6 +98,6 @@ class MemberBook {
   Index replay_end_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_BOOK_H_

@@ -15,19 +15,19 @@
 #include "server/member/stale_files.h"
 #include "server/member/survivor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Returns the node identity stored in `member/`, or nullopt if that node has certainly never voted or stored
 // log entries.
-absl::StatusOr<std::optional<LogIdentity>> FindUsedNode(MemberEnvironment& env, const Settings& settings) {
+absl::StatusOr<std::optional<runtime::LogIdentity>> FindUsedNode(MemberEnvironment& env, const Settings& settings) {
   const std::string directory = settings.data_dir + "/member";
   const auto exists = env.Exists(directory);
   if (!exists.ok()) return exists.status();
-  if (!*exists) return std::optional<LogIdentity>();
+  if (!*exists) return std::optional<runtime::LogIdentity>();
   const auto files = env.OpenDirectory(directory);
   if (!files.ok()) return files.status();
-  auto identity = FindUsedIdentity(**files);
+  auto identity = runtime::FindUsedIdentity(**files);
   if (identity.ok()) return identity;
   return absl::Status(identity.status().code(),
                       absl::StrCat(directory, ": ", std::string(identity.status().message())));
@@ -48,7 +48,7 @@ absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings) {
   const auto node = FindUsedNode(env, settings);
   if (!node.ok()) return node.status();
   if (node->has_value()) {
-    const LogIdentity& identity = **node;
+    const runtime::LogIdentity& identity = **node;
     if (!record->has_value() || (*record)->cluster_id != identity.cluster || (*record)->self != identity.node) {
       if (absl::Status status = CheckNotMovedAside(env, settings.data_dir, identity); !status.ok()) return status;
     }
@@ -76,9 +76,9 @@ absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings) {
 absl::Status CompleteCopyOfNode(MemberEnvironment& env, const Settings& settings) {
   const auto files = env.OpenDirectory(settings.data_dir);
   if (!files.ok()) return files.status();
-  const auto stamps = ReadStamps(**files, "");
-  const auto own_stamps = ReadStamps(**files, "member");
-  const std::optional<LogIdentity> node = FindUsedNode(env, settings).value_or(std::nullopt);
+  const auto stamps = runtime::ReadStamps(**files, "");
+  const auto own_stamps = runtime::ReadStamps(**files, "member");
+  const std::optional<runtime::LogIdentity> node = FindUsedNode(env, settings).value_or(std::nullopt);
   const bool is_copy = stamps.ok() && stamps->empty() && own_stamps.ok() && !own_stamps->empty() && node.has_value() &&
                        !env.Exists(settings.data_dir + "/member.json").value_or(true);
   if (!is_copy || !CheckNotMovedAside(env, settings.data_dir, *node).ok()) return absl::OkStatus();
@@ -92,9 +92,9 @@ absl::Status CheckIsNewMember(MemberEnvironment& env, const Settings& settings, 
   if (!former.ok()) return absl::IsDataLoss(former.status()) ? absl::OkStatus() : former.status();
   if (!former->has_value() || (*former)->cluster_id != record.cluster_id || (*former)->self < record.self)
     return absl::OkStatus();
-  return WithRemedy(
+  return runtime::WithRemedy(
       absl::FailedPreconditionError("the cluster still lists the former member: remove it, and add it again"),
-      {Remedy::Action::kRepairFiles});
+      {runtime::Remedy::Action::kRepairFiles});
 }
 
 // Returns DataLoss if `keys/` has outlasted `member/`, and the member file does not show that.
@@ -110,9 +110,9 @@ absl::Status CheckKeysHaveNode(MemberEnvironment& env, const Settings& settings,
 }
 
 absl::Status CannotJoinError(const absl::Status& refusal, const absl::Status& why) {
-  return WithRemedy(
+  return runtime::WithRemedy(
       {why.code(), absl::StrCat(refusal.message(), ". It cannot join as a new member either: ", why.message())},
-      RemedyOf(why));
+      runtime::RemedyOf(why));
 }
 
 }  // namespace
@@ -190,7 +190,7 @@ absl::Status MemberData::LoadIdentity() {
   const bool changes_cluster = (settings_.forces_new_cluster && !record_.was_forced) || record_.next_cluster_id != 0;
   // A flag that has stayed does not change the cluster again. But these files may be an older copy, which only another
   // voter would refuse or bring up to date.
-  const LogIdentity identity{record_.cluster_id, 0, record_.self};
+  const runtime::LogIdentity identity{record_.cluster_id, 0, record_.self};
   const bool is_repeated = settings_.forces_new_cluster && !changes_cluster;
   const auto raises_again = is_repeated ? IsStoredAsOnlyVoter(env_, settings_, identity) : false;
   if (!raises_again.ok()) return raises_again.status();
@@ -244,4 +244,4 @@ absl::Status MemberData::FinishStart() {
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -20,7 +20,7 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns an error if the parts of the data directory do not belong together, or its member has been removed. It
 // neither opens `keys/` nor changes a file.
@@ -71,6 +71,6 @@ class MemberData {
   bool has_saved_keys_ = false;  // If true, the database in `keys/` has been saved as a Raft snapshot.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_DATA_H_

@@ -10,7 +10,7 @@
 #include "nlohmann/json.hpp"
 #include "runtime/remedy.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using Json = nlohmann::json;
@@ -60,7 +60,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
     if (json.contains(kChecksumKey)) {
       const Json checksum = json.at(kChecksumKey);
       json.erase(kChecksumKey);
-      if (checksum != Crc32c(json.dump())) return damaged("its checksum does not match");
+      if (checksum != runtime::Crc32c(json.dump())) return damaged("its checksum does not match");
     }
     MemberRecord record;
     record.has_znodes = json.contains(kClusterKeyWithZnodes);
@@ -105,7 +105,7 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
   if (record.was_forced) json["forced"] = true;
   if (record.has_users) json["has_users"] = true;
   if (record.has_log) json["has_log"] = true;
-  json[kChecksumKey] = Crc32c(json.dump());
+  json[kChecksumKey] = runtime::Crc32c(json.dump());
   return env.WriteFile(folder, kName, json.dump(2) + "\n");
 }
 
@@ -113,8 +113,8 @@ absl::Status MarkFlag(MemberEnvironment& env, const std::string& folder, bool Me
   return env.WriteFile(folder, MarkerName(flag), "");
 }
 
-absl::Status UnmarkFlag(Files& files, bool MemberRecord::*flag) {
-  const absl::Status status = RemoveIfPresent(files, MarkerName(flag));
+absl::Status UnmarkFlag(runtime::Files& files, bool MemberRecord::*flag) {
+  const absl::Status status = runtime::RemoveIfPresent(files, MarkerName(flag));
   return status.ok() ? files.SyncDirectory("") : status;
 }
 
@@ -126,12 +126,13 @@ absl::Status CheckNotRemoved(MemberEnvironment& env, const std::string& folder, 
   const auto text = env.ReadFile(absl::StrCat(folder, "/", kRemovalName));
   if (!text.ok()) return absl::IsNotFound(text.status()) ? absl::OkStatus() : text.status();
   if (*text != RemovalText(record)) return absl::OkStatus();
-  return WithRemedy(absl::CancelledError(absl::StrCat(
-                        folder,
-                        ": this member has been removed from the cluster. Add it again, and let it join with an empty "
-                        "directory. Only if no other member's data is left, delete its file '",
-                        kRemovalName, "' and force a new cluster")),
-                    {Remedy::Action::kAddMember});
+  return runtime::WithRemedy(
+      absl::CancelledError(
+          absl::StrCat(folder,
+                       ": this member has been removed from the cluster. Add it again, and let it join with an empty "
+                       "directory. Only if no other member's data is left, delete its file '",
+                       kRemovalName, "' and force a new cluster")),
+      {runtime::Remedy::Action::kAddMember});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -15,7 +15,7 @@
 #include "core/types.h"
 #include "server/member/environment.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct MemberRecord {
   uint64_t cluster_id = 0;
@@ -48,13 +48,13 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
 // That works on a full disk too, and outlasts the return of an older member file. Errors: those of the disk.
 absl::Status MarkFlag(MemberEnvironment& env, const std::string& folder, bool MemberRecord::*flag);
 // Durably removes that file, if it exists. `files` is rooted at its folder. Errors: those of the disk.
-absl::Status UnmarkFlag(Files& files, bool MemberRecord::*flag);
+absl::Status UnmarkFlag(runtime::Files& files, bool MemberRecord::*flag);
 
 // Creates the file `removed`, which says that the member of `record` has been removed. Errors: those of the disk.
 absl::Status RecordRemoval(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
 // Errors: Cancelled if RecordRemoval was called for this member of this cluster; those of the disk.
 absl::Status CheckNotRemoved(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_FILE_H_

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 MemberFileWriter::~MemberFileWriter() {
   lifetime_.End();
@@ -11,7 +11,7 @@ MemberFileWriter::~MemberFileWriter() {
   if (!writing_.empty()) WriteMemberFile(env_, folder_, record_).IgnoreError();
 }
 
-void MemberFileWriter::Save(Completion done) {
+void MemberFileWriter::Save(runtime::Completion done) {
   waiting_.push_back(std::move(done));
   if (writing_.empty()) Write();
 }
@@ -20,16 +20,17 @@ absl::Status MemberFileWriter::status() const {
   return writing_.empty() ? status_ : absl::UnavailableError("member.json is being written");
 }
 
-void MemberFileWriter::Mark(bool MemberRecord::*flag, Completion done) {
-  RunInBackground([&env = env_, folder = folder_, flag](Files&) { return MarkFlag(env, folder, flag); },
+void MemberFileWriter::Mark(bool MemberRecord::*flag, runtime::Completion done) {
+  RunInBackground([&env = env_, folder = folder_, flag](runtime::Files&) { return MarkFlag(env, folder, flag); },
                   lifetime_.Guard(std::move(done)));
 }
 
-void MemberFileWriter::Unmark(bool MemberRecord::*flag, Completion done) {
-  RunInBackground([flag](Files& files) { return UnmarkFlag(files, flag); }, lifetime_.Guard(std::move(done)));
+void MemberFileWriter::Unmark(bool MemberRecord::*flag, runtime::Completion done) {
+  RunInBackground([flag](runtime::Files& files) { return UnmarkFlag(files, flag); }, lifetime_.Guard(std::move(done)));
 }
 
-void MemberFileWriter::RunInBackground(std::function<absl::Status(Files&)> work, const Completion& done) {
+void MemberFileWriter::RunInBackground(std::function<absl::Status(runtime::Files&)> work,
+                                       const runtime::Completion& done) {
   if (!files_.ok()) files_ = env_.OpenDirectory(folder_);
   if (files_.ok()) return (*files_)->RunInBackground(std::bind_front(std::move(work), std::ref(**files_)), done);
   env_.scheduler().RunAfter(0, [done, status = files_.status()] { done(status); });
@@ -37,18 +38,18 @@ void MemberFileWriter::RunInBackground(std::function<absl::Status(Files&)> work,
 
 void MemberFileWriter::Write() {
   writing_ = std::exchange(waiting_, {});
-  RunInBackground(
-      [&env = env_, folder = folder_, record = record_](Files&) { return WriteMemberFile(env, folder, record); },
-      lifetime_.Guard([this](const absl::Status& status) { OnWritten(status); }));
+  RunInBackground([&env = env_, folder = folder_,
+                   record = record_](runtime::Files&) { return WriteMemberFile(env, folder, record); },
+                  lifetime_.Guard([this](const absl::Status& status) { OnWritten(status); }));
 }
 
 void MemberFileWriter::OnWritten(const absl::Status& status) {
   status_ = status;
-  const std::vector<Completion> written = std::exchange(writing_, {});
+  const std::vector<runtime::Completion> written = std::exchange(writing_, {});
   if (!waiting_.empty()) Write();
-  for (const Completion& done : written) {
+  for (const runtime::Completion& done : written) {
     if (done != nullptr) done(status);
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

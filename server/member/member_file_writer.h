@@ -16,7 +16,7 @@
 #include "server/member/environment.h"
 #include "server/member/member_file.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class MemberFileWriter {
  public:
@@ -27,16 +27,16 @@ class MemberFileWriter {
   ~MemberFileWriter();
 
   // Starts to store the record as it is now. `done` may be null. It gets the result of that write, or of a later one.
-  void Save(Completion done);
+  void Save(runtime::Completion done);
   // Starts to store the marker file of `flag`, which stands in for a record that could not be written.
-  void Mark(bool MemberRecord::*flag, Completion done);
+  void Mark(bool MemberRecord::*flag, runtime::Completion done);
   // Starts to remove the marker file of `flag`.
-  void Unmark(bool MemberRecord::*flag, Completion done);
+  void Unmark(bool MemberRecord::*flag, runtime::Completion done);
   // Returns Unavailable while a write is unfinished, and otherwise the result of the last one.
   absl::Status status() const;
 
  private:
-  void RunInBackground(std::function<absl::Status(Files&)> work, const Completion& done);
+  void RunInBackground(std::function<absl::Status(runtime::Files&)> work, const runtime::Completion& done);
   void Write();
   void OnWritten(const absl::Status& status);
 
@@ -44,13 +44,13 @@ class MemberFileWriter {
   const std::string folder_;
   const MemberRecord& record_;
   // Only background work uses it. It is opened at the start, because opening waits for the disk.
-  absl::StatusOr<std::unique_ptr<Files>> files_;
-  std::vector<Completion> writing_;  // These wait for the write that is under way.
-  std::vector<Completion> waiting_;  // These need another write after that one.
+  absl::StatusOr<std::unique_ptr<runtime::Files>> files_;
+  std::vector<runtime::Completion> writing_;  // These wait for the write that is under way.
+  std::vector<runtime::Completion> waiting_;  // These need another write after that one.
   absl::Status status_;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_FILE_WRITER_H_

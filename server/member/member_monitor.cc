@@ -9,7 +9,7 @@
 #include "runtime/remedy.h"
 #include "server/etcd/service/member_id.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kAskEveryMicros = 2'000'000;
@@ -19,8 +19,8 @@ constexpr int64_t kConfirmationMicros = 1'500'000;
 
 }  // namespace
 
-MemberMonitor::MemberMonitor(MemberEnvironment& env, const LogLines& log, Network& network, MemberBook& book,
-                             const Services& services, PeerMonitor& peers, Group& node,
+MemberMonitor::MemberMonitor(MemberEnvironment& env, const LogLines& log, runtime::Network& network, MemberBook& book,
+                             const Services& services, PeerMonitor& peers, runtime::Group& node,
                              std::function<void(const absl::Status&)> removed)
     : env_(env),
       log_(log),
@@ -61,8 +61,8 @@ void MemberMonitor::LeaveWhenRemoved() {
     // record, the next start asks the others again.
     const bool is_proven = (was_listed_ && !book_.IsListed()) || !node_.status().removed.ok();
     if (is_proven) book_.KeepRemoval().IgnoreError();
-    removed_(WithRemedy(absl::CancelledError("this member has been removed from the cluster"),
-                        {Remedy::Action::kAddMember}));
+    removed_(runtime::WithRemedy(absl::CancelledError("this member has been removed from the cluster"),
+                                 {runtime::Remedy::Action::kAddMember}));
   });
 }
 
@@ -113,7 +113,7 @@ void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   if (!page.ok() || page->cluster_id != book_.record().cluster_id) return;
   addresses_.Learn(*page);
   // Nobody can remove a sole voter without it, so such a page comes from another history of the cluster.
-  if (IsSoleVoter(node_.state()) || !ShowsRemoval(*page, MemberOf(book_.record().self))) return;
+  if (runtime::IsSoleVoter(node_.state()) || !ShowsRemoval(*page, MemberOf(book_.record().self))) return;
   if (confirmation_timer_.is_set()) return;
   confirmation_timer_.Set(kConfirmationMicros, [this] {
     if (services_.figures().has_leader) return;
@@ -122,4 +122,4 @@ void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

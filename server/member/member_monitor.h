@@ -22,14 +22,14 @@
 #include "server/telemetry/log_lines.h"
 #include "server/telemetry/peer_monitor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class MemberMonitor {
  public:
   // `network` is used to query other members. `removed` is called with Cancelled when this member has been removed. All
   // references must outlive this object.
-  MemberMonitor(MemberEnvironment& env, const LogLines& log, Network& network, MemberBook& book,
-                const Services& services, PeerMonitor& peers, Group& node,
+  MemberMonitor(MemberEnvironment& env, const LogLines& log, runtime::Network& network, MemberBook& book,
+                const Services& services, PeerMonitor& peers, runtime::Group& node,
                 std::function<void(const absl::Status&)> removed);
 
   // Starts a periodic check: while no leader is known, this member asks the others whether it has been removed.
@@ -53,25 +53,25 @@ class MemberMonitor {
 
   MemberEnvironment& env_;
   const LogLines& log_;
-  Network& network_;
+  runtime::Network& network_;
   MemberBook& book_;
   const Services& services_;
   PeerMonitor& peers_;
-  Group& node_;
+  runtime::Group& node_;
   const std::function<void(const absl::Status&)> removed_;
   MemberAddresses addresses_;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
   bool was_listed_ = false;           // The flag is set once this member has appeared in the member table.
   bool is_removal_reported_ = false;  // The flag is set once this member believes a page that shows its removal.
   std::unique_ptr<HttpGet> members_request_;
   size_t members_asked_ = 0;
   std::unique_ptr<HttpGet> move_request_;
   size_t callers_asked_ = 0;
-  Timer ask_timer_;
-  Timer confirmation_timer_;
-  Timer leave_timer_;
+  runtime::Timer ask_timer_;
+  runtime::Timer confirmation_timer_;
+  runtime::Timer leave_timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_MONITOR_H_

@@ -10,14 +10,14 @@
 #include "server/member/restore/restore_finish.h"
 #include "server/member/rival_search.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Returns an error unless the member could listen on all of its addresses. `peers` is its peer network.
-absl::Status CheckPorts(MemberEnvironment& env, const Settings& settings, SeldomLines& log, Network& peers) {
+absl::Status CheckPorts(MemberEnvironment& env, const Settings& settings, SeldomLines& log, runtime::Network& peers) {
   const auto clients = env.OpenClientNetworks(settings, log, {.refused = [] {}, .paused = [](const auto&...) {}});
   if (!clients.ok()) return clients.status();
-  std::vector<std::pair<std::string, Network*>> ports = {
+  std::vector<std::pair<std::string, runtime::Network*>> ports = {
       {settings.zookeeper.address, clients->zookeeper.get()},
       {settings.zookeeper.secure_address, clients->secure_zookeeper.get()}};
   for (const Url& url : settings.listen_peers) {
@@ -131,4 +131,4 @@ bool MemberServer::awaits_restored_members() const { return startup_ != nullptr 
 
 void MemberServer::Shutdown(std::function<void()> done) { daemon_->Shutdown(std::move(done)); }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -21,7 +21,7 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Daemon;
 
@@ -75,6 +75,6 @@ class MemberServer {
   std::unique_ptr<Daemon> daemon_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_SERVER_H_

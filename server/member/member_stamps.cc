@@ -6,7 +6,7 @@
 #include "runtime/remedy.h"
 #include "runtime/storage/stamp/node_stamps.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr const char* kTop = "";  // This path names the data directory itself.
@@ -16,7 +16,7 @@ std::vector<std::string> OtherParts(bool has_keys) {
 }
 
 absl::Status RefuseFiles(const std::string& why) {
-  return WithRemedy(absl::FailedPreconditionError(why), {Remedy::Action::kRepairFiles});
+  return runtime::WithRemedy(absl::FailedPreconditionError(why), {runtime::Remedy::Action::kRepairFiles});
 }
 
 absl::Status UnfinishedCopyError(const std::string& data_dir, const std::string& part) {
@@ -27,7 +27,7 @@ absl::Status UnfinishedCopyError(const std::string& data_dir, const std::string&
       "delete member/former-ties instead"));
 }
 
-absl::Status OtherCopyError(const std::string& data_dir, const std::string& part, const Stamp& stamp) {
+absl::Status OtherCopyError(const std::string& data_dir, const std::string& part, const runtime::Stamp& stamp) {
   std::string remedy =
       "If no other copy survives and you accept the loss of writes, create that empty file, and move keys/ away if it "
       "is newer";
@@ -41,14 +41,14 @@ absl::Status OtherCopyError(const std::string& data_dir, const std::string& part
   }
   return RefuseFiles(absl::StrCat(
       data_dir, "/", part, " was last used with another copy of member/, or in another cluster, because ",
-      StampPath("member", stamp),
+      runtime::StampPath("member", stamp),
       " is missing. No file has been changed. Put back all directories of one copy, or replace this member as if it "
       "had lost its disk. ",
       remedy));
 }
 
 // `member/` may be deleted as long as the node has not taken part. Only the member file records whether it has.
-absl::Status CheckMemberFileKept(MemberEnvironment& env, const std::string& data_dir, const Stamp& stamp) {
+absl::Status CheckMemberFileKept(MemberEnvironment& env, const std::string& data_dir, const runtime::Stamp& stamp) {
   const auto exists = env.Exists(data_dir + "/member.json");
   if (!exists.ok() || *exists) return exists.status();
   return RefuseFiles(
@@ -57,7 +57,7 @@ absl::Status CheckMemberFileKept(MemberEnvironment& env, const std::string& data
                    "been changed. Put them back, or empty the directory to start without any data"));
 }
 
-absl::Status TwoCopiesError(const std::string& data_dir, const Stamps& stamps) {
+absl::Status TwoCopiesError(const std::string& data_dir, const runtime::Stamps& stamps) {
   return RefuseFiles(absl::StrCat(
       data_dir, "/member has the files of two copies, because it has both ", stamps[0].path, " and ", stamps[1].path,
       ". No file has been changed. Move the data directory away, and put one whole copy in its place, or replace this "
@@ -70,12 +70,12 @@ absl::Status TwoCopiesError(const std::string& data_dir, const Stamps& stamps) {
 absl::Status CheckMemberStamps(MemberEnvironment& env, const std::string& data_dir) {
   const auto files = env.OpenDirectory(data_dir);
   if (!files.ok()) return files.status();
-  const auto mix = FindMixedCopies(**files, "member", OtherParts(/*has_keys=*/true));
+  const auto mix = runtime::FindMixedCopies(**files, "member", OtherParts(/*has_keys=*/true));
   if (!mix.ok() || !mix->has_value()) return mix.status();
   const auto& [kind, part, stamps] = **mix;
-  if (kind == MixedCopies::Kind::kOlderOnTop) return TwoCopiesError(data_dir, stamps);
-  if (kind == MixedCopies::Kind::kOlderPart) return UnfinishedCopyError(data_dir, part);
-  const auto own = ReadStamps(**files, "member");
+  if (kind == runtime::MixedCopies::Kind::kOlderOnTop) return TwoCopiesError(data_dir, stamps);
+  if (kind == runtime::MixedCopies::Kind::kOlderPart) return UnfinishedCopyError(data_dir, part);
+  const auto own = runtime::ReadStamps(**files, "member");
   if (!own.ok()) return own.status();
   if (part == kTop && own->empty()) return CheckMemberFileKept(env, data_dir, stamps.front());
   return OtherCopyError(data_dir, part, stamps.front());
@@ -83,7 +83,8 @@ absl::Status CheckMemberStamps(MemberEnvironment& env, const std::string& data_d
 
 absl::Status RenewMemberStamps(MemberEnvironment& env, const std::string& data_dir, bool has_keys) {
   const auto files = env.OpenDirectory(data_dir);
-  return files.ok() ? RenewStamps(**files, env.entropy().Draw(), "member", OtherParts(has_keys)) : files.status();
+  return files.ok() ? runtime::RenewStamps(**files, env.entropy().Draw(), "member", OtherParts(has_keys))
+                    : files.status();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "server/member/environment.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Changes no file. Errors: FailedPrecondition if a directory was last used with another copy, or if an older copy has
 // been written over a newer one; those of the disk.
@@ -17,6 +17,6 @@ absl::Status CheckMemberStamps(MemberEnvironment& env, const std::string& data_d
 // Replaces the stamps. The directories still match after an error or a crash. Requires: they exist, and match.
 absl::Status RenewMemberStamps(MemberEnvironment& env, const std::string& data_dir, bool has_keys);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_STAMPS_H_

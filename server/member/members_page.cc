@@ -6,7 +6,7 @@
 #include "kvsm/members.h"
 #include "nlohmann/json.hpp"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using Json = nlohmann::json;
 
@@ -56,4 +56,4 @@ absl::StatusOr<MembersPage> DecodeMembersPage(const std::string& text) {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct ListedMember {
   uint64_t id = 0;
@@ -41,6 +41,6 @@ std::string EncodeMembersPage(const MembersPage& page);
 // Errors: InvalidArgument: that is no such page.
 absl::StatusOr<MembersPage> DecodeMembersPage(const std::string& text);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBERS_PAGE_H_

@@ -2,32 +2,34 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
-class JointListener final : public Listener {
+class JointListener final : public runtime::Listener {
  public:
-  explicit JointListener(std::vector<std::unique_ptr<Listener>> listeners) : listeners_(std::move(listeners)) {}
+  explicit JointListener(std::vector<std::unique_ptr<runtime::Listener>> listeners)
+      : listeners_(std::move(listeners)) {}
   std::string address() const override { return listeners_.front()->address(); }
 
  private:
-  const std::vector<std::unique_ptr<Listener>> listeners_;
+  const std::vector<std::unique_ptr<runtime::Listener>> listeners_;
 };
 
 // A network whose listeners open no port.
-class OutgoingNetwork final : public Network {
+class OutgoingNetwork final : public runtime::Network {
  public:
-  explicit OutgoingNetwork(std::unique_ptr<Network> below) : below_(std::move(below)) {}
+  explicit OutgoingNetwork(std::unique_ptr<runtime::Network> below) : below_(std::move(below)) {}
 
-  std::unique_ptr<Connection> Connect(const std::string& address, ConnectionHandler& handler) override {
+  std::unique_ptr<runtime::Connection> Connect(const std::string& address,
+                                               runtime::ConnectionHandler& handler) override {
     return below_->Connect(address, handler);
   }
-  absl::StatusOr<std::unique_ptr<Listener>> Listen(const std::string& address, Accept /*accept*/) override {
+  absl::StatusOr<std::unique_ptr<runtime::Listener>> Listen(const std::string& address, Accept /*accept*/) override {
     return std::make_unique<Unbound>(address);
   }
 
  private:
-  class Unbound final : public Listener {
+  class Unbound final : public runtime::Listener {
    public:
     explicit Unbound(std::string address) : address_(std::move(address)) {}
     std::string address() const override { return address_; }
@@ -36,7 +38,7 @@ class OutgoingNetwork final : public Network {
     const std::string address_;
   };
 
-  const std::unique_ptr<Network> below_;
+  const std::unique_ptr<runtime::Network> below_;
 };
 
 }  // namespace
@@ -54,10 +56,10 @@ void LogRefusal(SeldomLines& log, const std::string& role, const std::string& ad
   }
 }
 
-absl::StatusOr<std::unique_ptr<Listener>> ManyAddresses::Listen(const std::string& address, Accept accept) {
+absl::StatusOr<std::unique_ptr<runtime::Listener>> ManyAddresses::Listen(const std::string& address, Accept accept) {
   std::vector<std::string> addresses = {address};
   addresses.insert(addresses.end(), more_.begin(), more_.end());
-  std::vector<std::unique_ptr<Listener>> listeners;
+  std::vector<std::unique_ptr<runtime::Listener>> listeners;
   for (const std::string& next : addresses) {
     auto listener = below_->Listen(next, accept);
     if (!listener.ok()) return listener.status();
@@ -66,11 +68,12 @@ absl::StatusOr<std::unique_ptr<Listener>> ManyAddresses::Listen(const std::strin
   return std::make_unique<JointListener>(std::move(listeners));
 }
 
-std::unique_ptr<Network> WithAllPeerAddresses(std::unique_ptr<Network> below, const Settings& settings) {
+std::unique_ptr<runtime::Network> WithAllPeerAddresses(std::unique_ptr<runtime::Network> below,
+                                                       const Settings& settings) {
   if (!settings.has_peer_port) return std::make_unique<OutgoingNetwork>(std::move(below));
   std::vector<std::string> more;
   for (size_t i = 1; i < settings.listen_peers.size(); ++i) more.push_back(settings.listen_peers[i].address);
   return std::make_unique<ManyAddresses>(std::move(below), std::move(more));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

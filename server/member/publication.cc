@@ -1,23 +1,24 @@
 #include "server/member/publication.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kPollMicros = 20'000;
 
 }  // namespace
 
-void Publication::Begin(Consensus& node) {
+void Publication::Begin(runtime::Consensus& node) {
   const auto retry = [this, &node] { timer_.Set(kPollMicros, [this, &node] { Begin(node); }); };
   if (!services_.figures().has_leader || !book_.IsPublished()) return retry();
   // A restarted member is already listed in its stale copy of the member table, so being listed is not enough.
   // A linearizable read confirms that it has caught up with the leader.
-  const auto asked = node.Read("", ReadLevel::kLinearizable, lifetime_.Guard([this, retry](const Answer& answer) {
-    if (is_stopped_) return;
-    if (!answer.status.ok()) return retry();
-    is_done_ = true;
-    published_();
-  }));
+  const auto asked =
+      node.Read("", runtime::ReadLevel::kLinearizable, lifetime_.Guard([this, retry](const runtime::Answer& answer) {
+        if (is_stopped_) return;
+        if (!answer.status.ok()) return retry();
+        is_done_ = true;
+        published_();
+      }));
   if (!asked.ok()) retry();
 }
 
@@ -33,4 +34,4 @@ void Publication::OnMembersChanged() {
   for (const auto& [call, again] : std::exchange(awaiting_, {})) scheduler_.RunAfter(0, lifetime_.Guard(again));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -17,16 +17,17 @@
 #include "server/member/member_book.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Publication {
  public:
   // `published` is called once, when clients can be served. All references must outlive this object.
-  Publication(Scheduler& scheduler, const MemberBook& book, const Services& services, std::function<void()> published)
+  Publication(runtime::Scheduler& scheduler, const MemberBook& book, const Services& services,
+              std::function<void()> published)
       : scheduler_(scheduler), book_(book), services_(services), published_(std::move(published)), timer_(scheduler) {}
 
   // Starts to wait. `node` must outlive the wait.
-  void Begin(Consensus& node);
+  void Begin(runtime::Consensus& node);
   // Stops waiting. `published` is not called afterwards.
   void Stop() {
     is_stopped_ = true;
@@ -41,17 +42,17 @@ class Publication {
   void OnMembersChanged();
 
  private:
-  Scheduler& scheduler_;
+  runtime::Scheduler& scheduler_;
   const MemberBook& book_;
   const Services& services_;
   const std::function<void()> published_;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
   bool is_done_ = false;
   bool is_stopped_ = false;
   std::vector<std::pair<std::shared_ptr<RpcCall>, std::function<void()>>> awaiting_;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_PUBLICATION_H_

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Returns true if the handshake with `witness` would stop `member`.
@@ -16,11 +16,11 @@ bool HasForgotten(const Inspection& member, const Inspection& witness) {
   if (member.stage == Inspection::Stage::kUnused && witness.last.index != 0)
     return member.record->is_founder || witness.roster.Find(member.record->self).identity.value != 0;
   if (!member.has_data) return false;
-  const roster::Extent extent{member.term, member.last.index};
-  roster::Roster own = member.roster;
-  roster::BeginRun(own, /*series=*/1, extent);
+  const runtime::roster::Extent extent{member.term, member.last.index};
+  runtime::roster::Roster own = member.roster;
+  runtime::roster::BeginRun(own, /*series=*/1, extent);
   return absl::IsDataLoss(
-      roster::Compare(member.record->self, own, extent, extent, witness.record->self, witness.roster));
+      runtime::roster::Compare(member.record->self, own, extent, extent, witness.record->self, witness.roster));
 }
 
 // Returns true if `member` was stopped as an older copy after it had gone on to pass `witness`.
@@ -45,8 +45,8 @@ bool HasEntries(const Inspection* directory) { return directory->has_data && dir
 
 // Returns the identity that the founders gave the cluster, or 0. It tells apart two that were founded with equal flags.
 uint64_t OriginOf(const Inspection& directory) {
-  const roster::Roster& known = directory.roster;
-  return (known.group & roster::kChosenByLeader) != 0 || known.replaces ? 0 : known.group;
+  const runtime::roster::Roster& known = directory.roster;
+  return (known.group & runtime::roster::kChosenByLeader) != 0 || known.replaces ? 0 : known.group;
 }
 
 bool IsMajorityOf(const Configuration& members, const NodeSet& working) {
@@ -161,4 +161,4 @@ std::vector<RecoveryPlan> PlanRecovery(std::vector<Inspection>& inspections) {
   return plans;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -7,7 +7,7 @@
 
 #include "server/member/inspection.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct RecoveryStep {
   enum class Action : uint8_t {
@@ -45,6 +45,6 @@ struct RecoveryPlan {
 // Sets the refusal of each directory that another one proves to be an older copy, and returns a plan for each cluster.
 std::vector<RecoveryPlan> PlanRecovery(std::vector<Inspection>& inspections);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RECOVERY_PLAN_H_

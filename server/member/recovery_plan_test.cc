@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Returns a directory of one of three voters, which has committed one entry of `term`.
@@ -27,4 +27,4 @@ TEST(RecoveryPlanTest, OnlyDirectoriesOfOneHistoryFormAMajority) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -8,7 +8,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/errors.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr const char* kStatus = "/etcdserverpb.Maintenance/Status";
@@ -56,4 +56,4 @@ void GuardMethods(const RpcMethods& methods, const Refusals& refusals, RpcMethod
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

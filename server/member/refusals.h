@@ -12,7 +12,7 @@
 
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct Refusals {
   // The callbacks of this struct are evaluated anew for each client RPC.
@@ -28,6 +28,6 @@ struct Refusals {
 // Adds each method of `methods` to `guarded`, wrapped in the checks of `refusals`.
 void GuardMethods(const RpcMethods& methods, const Refusals& refusals, RpcMethods& guarded);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_REFUSALS_H_

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // By default, a restore raises the revision and ZooKeeper's zxid to the Unix time in microseconds, and compacts the
 // history. Only the complete data directory of a stopped etcd or ZooKeeper continues without that.
@@ -22,6 +22,6 @@ struct RestoreOptions {
   bool keep_revision = false;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_OPTIONS_H_

@@ -11,7 +11,7 @@
 #include "server/etcd/service/member_id.h"
 #include "server/member/join.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // A forced start cannot be undone, so it gives a distant or busy member this many election timeouts for each step.
@@ -37,7 +37,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadSurvivor(MemberEnvironment& env,
   if (!*exists) return std::nullopt;
   const auto files = env.OpenDirectory(directory);
   if (!files.ok()) return files.status();
-  const auto node = FindUsedIdentity(**files);
+  const auto node = runtime::FindUsedIdentity(**files);
   if (!node.ok()) return absl::Status(node.status().code(), absl::StrCat(directory, ": ", node.status().message()));
   if (!node->has_value()) return std::nullopt;
   return MemberRecord{.cluster_id = (*node)->cluster, .self = (*node)->node};
@@ -45,7 +45,8 @@ absl::StatusOr<std::optional<MemberRecord>> ReadSurvivor(MemberEnvironment& env,
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<RivalSearch>> RivalSearch::ForFormerLeader(MemberEnvironment& env, Network& network,
+absl::StatusOr<std::unique_ptr<RivalSearch>> RivalSearch::ForFormerLeader(MemberEnvironment& env,
+                                                                          runtime::Network& network,
                                                                           const Settings& settings, Done done) {
   if (!settings.forces_new_cluster) return nullptr;
   const auto survivor = ReadSurvivor(env, settings);
@@ -90,8 +91,8 @@ absl::StatusOr<std::unique_ptr<RivalSearch>> RivalSearch::ForFormerLeader(Member
   return search;
 }
 
-std::unique_ptr<RivalSearch> RivalSearch::ForOriginal(Scheduler& scheduler, Network& network, const Settings& settings,
-                                                      const MemberRecord& record, Done done) {
+std::unique_ptr<RivalSearch> RivalSearch::ForOriginal(runtime::Scheduler& scheduler, runtime::Network& network,
+                                                      const Settings& settings, const MemberRecord& record, Done done) {
   std::set<std::string> addresses = StoredAddresses(record, record.self);
   // No other process can be where this one is about to listen.
   for (const Url& url : settings.listen_peers) addresses.erase(url.address);
@@ -111,7 +112,7 @@ std::unique_ptr<RivalSearch> RivalSearch::ForOriginal(Scheduler& scheduler, Netw
   return search;
 }
 
-RivalSearch::RivalSearch(Scheduler& scheduler, Network& network, Done done)
+RivalSearch::RivalSearch(runtime::Scheduler& scheduler, runtime::Network& network, Done done)
     : scheduler_(scheduler), network_(network), done_(std::move(done)), wait_(scheduler), timer_(scheduler) {}
 
 void RivalSearch::FindMembers(const std::set<std::string>& addresses, std::optional<uint64_t> cluster,
@@ -145,11 +146,11 @@ void RivalSearch::Get(const std::string& address, const std::string& path, int64
 }
 
 void RivalSearch::Refuse(const std::string& why) {
-  Finish(WithRemedy(absl::FailedPreconditionError(why), {Remedy::Action::kChangeRequest}));
+  Finish(runtime::WithRemedy(absl::FailedPreconditionError(why), {runtime::Remedy::Action::kChangeRequest}));
 }
 
 void RivalSearch::Finish(const absl::Status& status) {
   if (done_ != nullptr && !timer_.is_set()) timer_.Set(0, [this, status] { std::exchange(done_, nullptr)(status); });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

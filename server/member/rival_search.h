@@ -23,7 +23,7 @@
 #include "server/member/members_page.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class RivalSearch {
  public:
@@ -34,14 +34,14 @@ class RivalSearch {
 
   // Fails if --force-new-cluster would take effect, and a member at a former member's URL knows a leader, or is being
   // forced too. Further errors: those of reading the data directory, and of listening on the peer URLs.
-  static absl::StatusOr<std::unique_ptr<RivalSearch>> ForFormerLeader(MemberEnvironment& env, Network& network,
+  static absl::StatusOr<std::unique_ptr<RivalSearch>> ForFormerLeader(MemberEnvironment& env, runtime::Network& network,
                                                                       const Settings& settings, Done done);
   // Fails if the member of `record` already runs at one of its registered peer URLs. A copy of a cluster's only member
   // has nobody to mislead, and is a store of its own.
-  static std::unique_ptr<RivalSearch> ForOriginal(Scheduler& scheduler, Network& network, const Settings& settings,
-                                                  const MemberRecord& record, Done done);
+  static std::unique_ptr<RivalSearch> ForOriginal(runtime::Scheduler& scheduler, runtime::Network& network,
+                                                  const Settings& settings, const MemberRecord& record, Done done);
 
-  RivalSearch(Scheduler& scheduler, Network& network, Done done);
+  RivalSearch(runtime::Scheduler& scheduler, runtime::Network& network, Done done);
 
  private:
   using TakeText = std::function<void(const absl::StatusOr<std::string>&)>;
@@ -56,16 +56,16 @@ class RivalSearch {
   void Refuse(const std::string& why);
   void Finish(const absl::Status& status);
 
-  Scheduler& scheduler_;
-  Network& network_;
+  runtime::Scheduler& scheduler_;
+  runtime::Network& network_;
   Done done_;
   std::unique_ptr<ForcedStartPage> page_;  // Only ForFormerLeader sets it.
   std::vector<std::unique_ptr<HttpGet>> requests_;
   size_t open_requests_ = 0;
-  Timer wait_;   // While it is set, more requests will follow.
-  Timer timer_;  // Calls `done_`.
+  runtime::Timer wait_;   // While it is set, more requests will follow.
+  runtime::Timer timer_;  // Calls `done_`.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RIVAL_SEARCH_H_

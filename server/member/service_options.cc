@@ -8,9 +8,11 @@
 #include "server/etcd/service/member_id.h"
 #include "server/member/join.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-uint64_t UsualDataBytes(uint64_t pool_bytes) { return MemoryLimits{.total_bytes = pool_bytes}.usual_data_bytes(); }
+uint64_t UsualDataBytes(uint64_t pool_bytes) {
+  return runtime::MemoryLimits{.total_bytes = pool_bytes}.usual_data_bytes();
+}
 
 uint64_t UsualCacheBytes(uint64_t pool_bytes) {
   constexpr uint64_t kCacheBytesMin = 16 << 20;
@@ -30,18 +32,18 @@ const char* RemedyForLargeStore(const Settings& settings) {
 }
 
 absl::Status CannotHoldStore(const Settings& settings) {
-  return WithRemedy(absl::ResourceExhaustedError(
-                        absl::StrCat("this member's memory cannot hold the store: ", RemedyForLargeStore(settings))),
-                    {Remedy::Action::kChangeRequest});
+  return runtime::WithRemedy(absl::ResourceExhaustedError(absl::StrCat("this member's memory cannot hold the store: ",
+                                                                       RemedyForLargeStore(settings))),
+                             {runtime::Remedy::Action::kChangeRequest});
 }
 
-MemoryLimits MemoryLimitsOf(const Settings& settings) {
-  constexpr uint64_t kNone = MemoryLimits::kNone;
-  MemoryLimits limits{.total_bytes = settings.memory_bytes != 0 ? settings.memory_bytes : kNone};
-  limits.caps[Account::kRequests] = limits.caps[Account::kResponses] =
+runtime::MemoryLimits MemoryLimitsOf(const Settings& settings) {
+  constexpr uint64_t kNone = runtime::MemoryLimits::kNone;
+  runtime::MemoryLimits limits{.total_bytes = settings.memory_bytes != 0 ? settings.memory_bytes : kNone};
+  limits.caps[runtime::Account::kRequests] = limits.caps[runtime::Account::kResponses] =
       std::min(settings.client_buffer_bytes_max / 2, kNone);
-  if (settings.memory_bytes == 0) limits.caps[Account::kWork] = settings.response_bytes_max / 2;
-  limits.caps[Account::kWatches] = std::min(settings.watch_bytes_max, kNone);
+  if (settings.memory_bytes == 0) limits.caps[runtime::Account::kWork] = settings.response_bytes_max / 2;
+  limits.caps[runtime::Account::kWatches] = std::min(settings.watch_bytes_max, kNone);
   limits.response_bytes_max = settings.response_bytes_max;
   limits.is_short = settings.is_memory_short;
   return limits;
@@ -57,8 +59,9 @@ std::string WhyDataCannotFit(const Settings& settings) {
 }
 
 ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& record,
-                                  std::shared_ptr<MemoryBudget> memory, Entropy& entropy, ServiceObserver& observer,
-                                  std::shared_ptr<const Jwt> jwt, BackgroundRunner aside, BackgroundRunner prefetch) {
+                                  std::shared_ptr<runtime::MemoryBudget> memory, runtime::Entropy& entropy,
+                                  ServiceObserver& observer, std::shared_ptr<const Jwt> jwt, BackgroundRunner aside,
+                                  BackgroundRunner prefetch) {
   ServiceOptions options;
   options.jwt = std::move(jwt);
   options.entropy = &entropy;
@@ -111,4 +114,4 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
   return options;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -14,7 +14,7 @@
 #include "server/member/member_file.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A request times out after this long plus two election timeouts, as in etcd.
 inline constexpr int64_t kRequestMicros = 5'000'000;
@@ -35,16 +35,17 @@ const char* RemedyForLargeStore(const Settings& settings);
 // Returns the error with which the member then stops.
 absl::Status CannotHoldStore(const Settings& settings);
 
-MemoryLimits MemoryLimitsOf(const Settings& settings);
+runtime::MemoryLimits MemoryLimitsOf(const Settings& settings);
 // Returns an empty string if the data that the settings allow leaves room for clients.
 std::string WhyDataCannotFit(const Settings& settings);
 
 // `aside` runs password hashing, and `prefetch` runs reads of keys from disk; `prefetch` is null for the memory
 // engine. `entropy` and `observer` must outlive the services.
 ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& record,
-                                  std::shared_ptr<MemoryBudget> memory, Entropy& entropy, ServiceObserver& observer,
-                                  std::shared_ptr<const Jwt> jwt, BackgroundRunner aside, BackgroundRunner prefetch);
+                                  std::shared_ptr<runtime::MemoryBudget> memory, runtime::Entropy& entropy,
+                                  ServiceObserver& observer, std::shared_ptr<const Jwt> jwt, BackgroundRunner aside,
+                                  BackgroundRunner prefetch);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_SERVICE_OPTIONS_H_

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 SessionEnding::SessionEnding(const Member& member)
     : member_(member), is_pending_(member.book.record().has_sessions_to_end), timer_(member.scheduler) {
@@ -56,4 +56,4 @@ void SessionEnding::RemoveMarker() {
   }));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -17,20 +17,20 @@
 #include "server/store/replicated_store.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class SessionEnding {
  public:
   // Member holds the components that a SessionEnding uses. They must outlive it.
   struct Member {
-    Scheduler& scheduler;
+    runtime::Scheduler& scheduler;
     const Settings& settings;
     SeldomLines& seldom;
     MemberBook& book;
     const KvMachine& machine;
     ReplicatedStore& store;
     const Publication& publication;
-    const Consensus& node;
+    const runtime::Consensus& node;
   };
 
   // Begins the work if the marker is set.
@@ -54,10 +54,10 @@ class SessionEnding {
   const Member member_;
   bool is_pending_;
   SessionEnder ender_;
-  Timer timer_;
-  Lifetime lifetime_;
+  runtime::Timer timer_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_SESSION_ENDING_H_

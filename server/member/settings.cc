@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 absl::Status Refuse(const std::string& flag, const std::string& why) {
@@ -81,4 +81,4 @@ uint64_t FoundedClusterId(const Settings& settings) {
   return std::max<uint64_t>(1, Hash(text));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -16,7 +16,7 @@
 #include "server/telemetry/log_rotation.h"
 #include "server/zookeeper/options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns the microseconds of a duration such as "1h30m", or nothing if `text` is not a duration.
 std::optional<int64_t> ParseDuration(std::string_view text);
@@ -166,6 +166,6 @@ absl::Status CheckInitialCluster(const Settings& settings);
 // The number of the cluster whose founders these are: the same wherever the same flags are given.
 uint64_t FoundedClusterId(const Settings& settings);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_SETTINGS_H_

@@ -11,7 +11,7 @@
 #include "runtime/driver/driver.h"
 #include "server/member/full_disk_batch.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kPollMicros = 1'000'000;
@@ -50,16 +50,16 @@ std::optional<std::string> ReplaceZnodeWrites(std::string_view bytes) {
 
 }  // namespace
 
-absl::Status CheckSpace(const Group& node, const KvMachine& machine) {
+absl::Status CheckSpace(const runtime::Group& node, const KvMachine& machine) {
   absl::Status status = node.log_space();
   return status.ok() ? machine.storage().space() : status;
 }
 
-absl::Status CheckSnapshots(const Group& node) {
+absl::Status CheckSnapshots(const runtime::Group& node) {
   return node.has_driver() ? node.driver()->snapshot_error() : absl::OkStatus();
 }
 
-SpaceGuard::SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine,
+SpaceGuard::SpaceGuard(MemberEnvironment& env, const LogLines& log, runtime::Group& node, const KvMachine& machine,
                        std::function<absl::Status()> store_addresses)
     : env_(env),
       log_(log),
@@ -70,7 +70,7 @@ SpaceGuard::SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node,
   timer_.Set(0, [this] { Poll(); });
 }
 
-absl::StatusOr<RequestId> SpaceGuard::Propose(SharedBytes command, AnswerDone done) {
+absl::StatusOr<RequestId> SpaceGuard::Propose(runtime::SharedBytes command, runtime::AnswerDone done) {
   if (state().role != Role::kLeader || CheckSpace(node_, machine_).ok()) {
     return node_.Propose(std::move(command), std::move(done));
   }
@@ -78,9 +78,9 @@ absl::StatusOr<RequestId> SpaceGuard::Propose(SharedBytes command, AnswerDone do
   if (!replacement.has_value() && !AddsData(command.view())) return node_.Propose(std::move(command), std::move(done));
   MaybeHandOver();
   if (replacement.has_value() && !is_handing_over_) {
-    return node_.Propose(SharedBytes(*std::move(replacement)), std::move(done));
+    return node_.Propose(runtime::SharedBytes(*std::move(replacement)), std::move(done));
   }
-  Answer answer{absl::OkStatus(), effect::Reason::kNone, state().leader, 0, ""};
+  runtime::Answer answer{absl::OkStatus(), effect::Reason::kNone, state().leader, 0, ""};
   if (is_handing_over_) {
     // The etcd services retry a command that fails with Unavailable, at the new leader if there is one.
     answer.status = absl::UnavailableError("the disk is full, and leadership is being transferred");
@@ -92,7 +92,7 @@ absl::StatusOr<RequestId> SpaceGuard::Propose(SharedBytes command, AnswerDone do
   return RequestId{0};
 }
 
-absl::StatusOr<RequestId> SpaceGuard::ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) {
+absl::StatusOr<RequestId> SpaceGuard::ChangeConfiguration(const ConfigurationChange& change, runtime::AnswerDone done) {
   const auto adds_voter = [](const MemberChange& member) { return member.kind == ChangeKind::kAddVoter; };
   if (std::ranges::any_of(change.members, adds_voter)) {
     if (absl::Status status = store_addresses_(); !status.ok()) return status;
@@ -113,7 +113,7 @@ void SpaceGuard::MaybeHandOver() {
   // if some other members' disks are full too.
   const NodeId target = candidates[hand_overs_++ % candidates.size()];
   is_handing_over_ = node_
-                         .TransferLeadership(target, lifetime_.Guard([this](const Answer&) {
+                         .TransferLeadership(target, lifetime_.Guard([this](const runtime::Answer&) {
                            is_handing_over_ = false;
                            next_hand_over_micros_ = env_.clock().ReadMonotonic().micros + kHandOverIntervalMicros;
                          }))
@@ -134,4 +134,4 @@ void SpaceGuard::Poll() {
              {{"why", std::string(space.message())}});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

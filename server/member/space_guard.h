@@ -24,35 +24,35 @@
 #include "server/store/kv_machine.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns ResourceExhausted if the log or the storage engine of a member is out of space.
-absl::Status CheckSpace(const Group& node, const KvMachine& machine);
+absl::Status CheckSpace(const runtime::Group& node, const KvMachine& machine);
 
 // Returns the error of the node's last snapshot, until another one succeeds.
-absl::Status CheckSnapshots(const Group& node);
+absl::Status CheckSnapshots(const runtime::Group& node);
 
 // SpaceGuard wraps the Raft node, and the etcd services call it instead of the node.
-class SpaceGuard final : public Consensus {
+class SpaceGuard final : public runtime::Consensus {
  public:
   // The arguments must outlive all calls to this object and all tasks that it schedules. `store_addresses`
   // returns OK once the members' addresses are durable.
-  SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine,
+  SpaceGuard(MemberEnvironment& env, const LogLines& log, runtime::Group& node, const KvMachine& machine,
              std::function<absl::Status()> store_addresses);
 
-  absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override;
-  absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override {
+  absl::StatusOr<RequestId> Propose(runtime::SharedBytes command, runtime::AnswerDone done) override;
+  absl::StatusOr<RequestId> Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) override {
     return node_.Read(std::move(query), level, std::move(done));
   }
   // Refuses to add a voter until its address has been written to disk; the etcd services then retry. The address must
   // be durable first, because after a restart this member might need that voter for a quorum before it can replay
   // the log entry that holds the address.
-  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override;
-  absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override {
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, runtime::AnswerDone done) override;
+  absl::StatusOr<RequestId> TransferLeadership(NodeId target, runtime::AnswerDone done) override {
     return node_.TransferLeadership(target, std::move(done));
   }
   void ReclaimLogSpace() override { node_.ReclaimLogSpace(); }
-  Headway headway() const override { return node_.headway(); }
+  runtime::Headway headway() const override { return node_.headway(); }
   const State& state() const override { return node_.state(); }
 
  private:
@@ -64,11 +64,11 @@ class SpaceGuard final : public Consensus {
 
   MemberEnvironment& env_;
   const LogLines& log_;
-  Group& node_;
+  runtime::Group& node_;
   const KvMachine& machine_;
   const std::function<absl::Status()> store_addresses_;
-  Lifetime lifetime_;
-  Timer timer_;
+  runtime::Lifetime lifetime_;
+  runtime::Timer timer_;
   bool was_full_ = false;
   bool is_handing_over_ = false;
   size_t hand_overs_ = 0;
@@ -76,6 +76,6 @@ class SpaceGuard final : public Consensus {
   int64_t next_hand_over_micros_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_SPACE_GUARD_H_

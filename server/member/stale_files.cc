@@ -7,7 +7,7 @@
 #include "server/etcd/restore/staging.h"
 #include "server/member/member_file.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // The member file, with its markers, keeps a start from using the files before it, and the stamp does so for the rest.
@@ -17,7 +17,8 @@ constexpr const char* kStaleNames[] = {"keys",      "keys.gone",   kRestoreDirec
 constexpr int kStaleDirectoriesMax = 1000;
 
 // Returns the first unused name. It syncs the used directories, because a crash may have interrupted a move into one.
-absl::StatusOr<std::string> ChooseStaleDirectory(MemberEnvironment& env, Files& files, const std::string& data_dir) {
+absl::StatusOr<std::string> ChooseStaleDirectory(MemberEnvironment& env, runtime::Files& files,
+                                                 const std::string& data_dir) {
   for (int number = 1; number <= kStaleDirectoriesMax; ++number) {
     std::string name = absl::StrCat("stale-", number);
     const auto is_used = env.HasContent(absl::StrCat(data_dir, "/", name));
@@ -39,7 +40,7 @@ absl::Status MoveStaleFilesAside(MemberEnvironment& env, const std::string& data
   }
   const auto opened = env.OpenDirectory(data_dir);
   if (!opened.ok()) return opened.status();
-  Files& files = **opened;
+  runtime::Files& files = **opened;
   const auto aside = ChooseStaleDirectory(env, files, data_dir);
   if (!aside.ok()) return aside.status();
   if (!names.empty()) {
@@ -54,11 +55,12 @@ absl::Status MoveStaleFilesAside(MemberEnvironment& env, const std::string& data
     }
     if (!status.ok()) return status;
   }
-  const absl::Status status = RemoveStamps(files, "");
+  const absl::Status status = runtime::RemoveStamps(files, "");
   return status.ok() ? files.SyncDirectory("") : status;
 }
 
-absl::Status CheckNotMovedAside(MemberEnvironment& env, const std::string& data_dir, const LogIdentity& identity) {
+absl::Status CheckNotMovedAside(MemberEnvironment& env, const std::string& data_dir,
+                                const runtime::LogIdentity& identity) {
   for (int number = kStaleDirectoriesMax; number > 0; --number) {
     const std::string aside = absl::StrCat(data_dir, "/stale-", number);
     const std::optional<MemberRecord> record = ReadMemberFile(env, aside).value_or(std::nullopt);
@@ -72,4 +74,4 @@ absl::Status CheckNotMovedAside(MemberEnvironment& env, const std::string& data_
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -16,7 +16,7 @@
 #include "server/member/forced_revision.h"
 #include "server/member/former_sessions.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 std::string Hexadecimal(uint64_t number) { return absl::StrFormat("%x", number); }
@@ -37,7 +37,7 @@ class NodeDirectory {
     return absl::OkStatus();
   }
   void Close() { lock_ = nullptr; }
-  absl::StatusOr<ClusterId> cluster() { return FindCluster(*files_); }
+  absl::StatusOr<runtime::ClusterId> cluster() { return runtime::FindCluster(*files_); }
 
   // Converts the Raft node's files for the new single-member cluster, and returns the position of the last log entry
   // that is kept.
@@ -47,11 +47,11 @@ class NodeDirectory {
       return absl::Status(endings.status().code(), absl::StrCat(path_, ": ", std::string(endings.status().message())));
     }
     commands.insert(commands.end(), endings->begin(), endings->end());
-    DataDirectoryOptions options;
+    runtime::DataDirectoryOptions options;
     options.segment_bytes = segment_bytes_;
     options.identity = {record.next_cluster_id, 0, record.self};
     options.former = {record.cluster_id, std::move(commands)};
-    const auto data = OpenDataDirectory(*files_, env_.entropy(), options);
+    const auto data = runtime::OpenDataDirectory(*files_, env_.entropy(), options);
     if (!data.ok()) {
       return absl::Status(data.status().code(), absl::StrCat(path_, ": ", std::string(data.status().message())));
     }
@@ -64,13 +64,13 @@ class NodeDirectory {
   absl::StatusOr<std::vector<std::string>> EndSessions(const MemberRecord& record) {
     // Opening a directory without a node would create one. The conversion reports such a directory.
     if (absl::IsNotFound(cluster().status())) return std::vector<std::string>();
-    DataDirectoryOptions options;
+    runtime::DataDirectoryOptions options;
     options.segment_bytes = segment_bytes_;
     options.identity = {record.cluster_id, 0, record.self};
     options.may_be_refused = true;
     options.on_torn_write = [this](const std::string& message) { log_.Warn(message); };
-    OfflineFiles offline(*files_, "");
-    auto data = OpenDataDirectory(offline, env_.entropy(), options);
+    runtime::OfflineFiles offline(*files_, "");
+    auto data = runtime::OpenDataDirectory(offline, env_.entropy(), options);
     if (!data.ok()) return data.status();
     return SessionEndingCommands(*data);
   }
@@ -80,13 +80,13 @@ class NodeDirectory {
   const std::string path_;
   const uint64_t segment_bytes_;
   std::unique_ptr<DirectoryLock> lock_;
-  std::unique_ptr<Files> files_;
+  std::unique_ptr<runtime::Files> files_;
 };
 
 // Raises the revision and updates the member file, after the node's files have been converted to the new cluster. Until
 // the member file is written, every start comes here again, with or without the flag.
 absl::Status Adopt(MemberEnvironment& env, const Settings& settings, const LogLines& log, MemberRecord& record) {
-  const LogIdentity node{record.next_cluster_id, 0, record.self};
+  const runtime::LogIdentity node{record.next_cluster_id, 0, record.self};
   if (absl::Status status = RaiseStoredRevision(env, settings, node, log); !status.ok()) return status;
   record.cluster_id = record.next_cluster_id;
   record.next_cluster_id = 0;
@@ -179,4 +179,4 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
   return Adopt(env, settings, log, record);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

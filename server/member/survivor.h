@@ -15,7 +15,7 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Carries out --force-new-cluster, or finishes what an earlier start began. Call it before the node is opened.
 // Afterwards, `record` and the member file name the cluster to which the node's files belong. `has_started` is true if
@@ -27,6 +27,6 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
 // Returns the command that makes `self` the only entry of the member table.
 std::string OnlyMemberCommand(const Settings& settings, NodeId self);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_SURVIVOR_H_

@@ -13,7 +13,7 @@
 #include "server/etcd/service/member_id.h"
 #include "server/zookeeper/admin_commands.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kStallPollsPerElectionTimeout = 4;
@@ -60,7 +60,7 @@ absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member&
   if (absl::Status status = zookeeper::CheckOptions(options); !status.ok()) return status;
   std::unique_ptr<ZooKeeperPort> port(new ZooKeeperPort(member));
   // The ZooKeeper server is created below. That is safe, because `accept` runs only in later tasks.
-  const auto accept = [raw = port.get()](std::unique_ptr<Connection> connection, bool is_secure) {
+  const auto accept = [raw = port.get()](std::unique_ptr<runtime::Connection> connection, bool is_secure) {
     raw->server_->Accept(std::move(connection), is_secure);
   };
   const auto admin = [raw = port.get()](const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
@@ -249,7 +249,7 @@ void ZooKeeperPort::RunAside(std::function<void()> work, std::function<void()> d
 
 void ZooKeeperPort::ConfirmLeader(std::function<void(bool is_confirmed)> done) {
   const auto report = lifetime_.Guard(std::move(done));
-  if (member_.node.ConfirmLeader([report](const Answer& answer) { report(answer.ok()); }).ok()) return;
+  if (member_.node.ConfirmLeader([report](const runtime::Answer& answer) { report(answer.ok()); }).ok()) return;
   member_.env.scheduler().RunAfter(0, [report] { report(false); });
 }
 
@@ -274,4 +274,4 @@ void ZooKeeperPort::VisitUnapplied(BatchVisitor visit) const {
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -26,7 +26,7 @@
 #include "server/zookeeper/replica.h"
 #include "server/zookeeper/server.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ZooKeeperPort final : public zookeeper::Replica {
  public:
@@ -37,7 +37,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
     SeldomLines& seldom;
     KvMachine& machine;
     ReplicatedStore& store;
-    Group& node;
+    runtime::Group& node;
     const Publication& publication;
     const SessionEnding& ending;
     std::function<bool()> has_disk_space;
@@ -64,7 +64,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
   zookeeper::ReplicaStatus status() const override;
   zookeeper::ReplicaHealth health() const override;
   void Submit(std::string batch, std::function<void(bool is_applied)> done) override;
-  AdmissionQueue* writes() override { return &member_.store.writes(); }
+  runtime::AdmissionQueue* writes() override { return &member_.store.writes(); }
   void AwaitFresh(std::function<void(bool is_fresh)> done) override;
   void RunAside(std::function<void()> work, std::function<void()> done) override;
   void ConfirmLeader(std::function<void(bool is_confirmed)> done) override;
@@ -87,20 +87,20 @@ class ZooKeeperPort final : public zookeeper::Replica {
   std::string WhyUnavailable() const;
 
   const Member member_;
-  Timer poll_timer_;
+  runtime::Timer poll_timer_;
   ApplyStall stall_;
-  Timer stall_timer_;
+  runtime::Timer stall_timer_;
   // These hold the term and the leader's heartbeat round at the last poll, and at the one before it.
   std::pair<Term, uint64_t> last_round_;
   std::pair<Term, uint64_t> earlier_round_;
   bool is_half_protected_ = false;
   bool is_recovering_ = false;
   bool has_started_ = false;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
   std::unique_ptr<zookeeper::Server> server_;
   std::unique_ptr<Executor> worker_;  // The first blocking call creates it.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_PORT_H_

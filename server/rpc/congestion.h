@@ -4,12 +4,12 @@
 
 #include <cstddef>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // What RpcCall::unsent_bytes adds for an open call whose connection has no room for more responses. It exceeds every
 // service's threshold, so services pause until RpcStream::OnProgress.
 inline constexpr size_t kCongestedBytes = size_t{1} << 30;
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_RPC_CONGESTION_H_

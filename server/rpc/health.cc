@@ -4,7 +4,7 @@
 
 #include "server/rpc/health.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using grpc::health::v1::HealthCheckRequest;
 using grpc::health::v1::HealthCheckResponse;
@@ -73,4 +73,4 @@ void Health::Set(const std::string& service, bool serving) {
   for (Watcher* watcher : watchers_) watcher->Tell();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -9,7 +9,7 @@
 
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Health {
  public:
@@ -32,6 +32,6 @@ class Health {
   std::set<Watcher*> watchers_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_RPC_HEALTH_H_

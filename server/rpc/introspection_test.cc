@@ -10,7 +10,7 @@
 #include "server/rpc/reflection.h"
 #include "server/rpc/reflection.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using grpc::health::v1::HealthCheckRequest;
@@ -136,4 +136,4 @@ TEST_F(ReflectionTest, ASymbolIsDescribedByItsFile) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -6,7 +6,7 @@
 
 #include "server/rpc/memory_rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 RpcMetadata MetadataOf(const RpcRequest& request) {
@@ -171,4 +171,4 @@ void LocalChannel::Deliver() {
   ready_.empty() ? timer_.Stop() : timer_.Set(0, [this] { Deliver(); });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

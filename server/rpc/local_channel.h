@@ -11,7 +11,7 @@
 #include "runtime/clock.h"
 #include "server/rpc/rpc_channel.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class LocalChannel final : public RpcChannel {
  public:
@@ -22,7 +22,8 @@ class LocalChannel final : public RpcChannel {
   // `methods` returns null until the server has started; until then, calls end with kUnavailable. The server must
   // outlive all calls. A method may finish its call synchronously only if the request has had no effect, because the
   // channel reports such a call as not executed.
-  LocalChannel(const Clock& clock, Scheduler& scheduler, std::function<const RpcMethods*()> methods, Closed closed)
+  LocalChannel(const runtime::Clock& clock, runtime::Scheduler& scheduler, std::function<const RpcMethods*()> methods,
+               Closed closed)
       : clock_(clock), methods_(std::move(methods)), closed_(std::move(closed)), timer_(scheduler) {}
 
   std::unique_ptr<OpenRpc> Open(const RpcRequest& request, RpcHandler& handler) override;
@@ -34,13 +35,13 @@ class LocalChannel final : public RpcChannel {
 
   void Deliver();
 
-  const Clock& clock_;
+  const runtime::Clock& clock_;
   const std::function<const RpcMethods*()> methods_;
   const Closed closed_;
   std::list<Call*> ready_;  // Lists the calls that have a message or a final status to deliver to their handler.
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_RPC_LOCAL_CHANNEL_H_

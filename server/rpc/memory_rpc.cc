@@ -5,7 +5,7 @@
 #include "core/check.h"
 #include "server/rpc/congestion.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 std::shared_ptr<MemoryRpc> MemoryRpc::Begin(const RpcMethods& methods, std::string_view name, RpcMetadata metadata) {
   std::shared_ptr<MemoryRpc> call(new MemoryRpc(std::move(metadata)));
@@ -132,10 +132,10 @@ size_t MemoryRpc::unsent_bytes() const {
 
 bool MemoryRpc::HasRoomFor(size_t bytes) const { return backlog_bytes() == 0 || ended() || charge_.MayAdd(bytes); }
 
-void MemoryRpc::ChargeTo(const std::shared_ptr<MemoryBudget>& budget) {
+void MemoryRpc::ChargeTo(const std::shared_ptr<runtime::MemoryBudget>& budget) {
   if (holder_ == nullptr && backlog_bytes() > 0) {
-    holder_ = std::make_shared<MemoryHolder>(budget, [this] { Evict(); });
-    charge_ = MemoryCharge(holder_, Account::kResponses, [this] { ReportProgress(); });
+    holder_ = std::make_shared<runtime::MemoryHolder>(budget, [this] { Evict(); });
+    charge_ = runtime::MemoryCharge(holder_, runtime::Account::kResponses, [this] { ReportProgress(); });
   }
   charge_.Set(backlog_bytes());
 }
@@ -145,4 +145,4 @@ void MemoryRpc::ReleaseStream() {
   if (ended() && in_stream_ == 0) stream_.reset();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -19,7 +19,7 @@
 #include "runtime/limits/memory_budget.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<MemoryRpc> {
  public:
@@ -53,7 +53,7 @@ class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<Memo
   void Finish(RpcStatus status) override;
   size_t unsent_bytes() const override;
   bool HasRoomFor(size_t bytes) const override;
-  void ChargeTo(const std::shared_ptr<MemoryBudget>& budget) override;
+  void ChargeTo(const std::shared_ptr<runtime::MemoryBudget>& budget) override;
 
  private:
   explicit MemoryRpc(RpcMetadata metadata) : metadata_(std::move(metadata)) {}
@@ -70,12 +70,12 @@ class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<Memo
   int in_stream_ = 0;  // Calls of stream_ under way.
   std::deque<std::vector<std::string>> received_;
   uint64_t received_bytes_ = 0;
-  std::shared_ptr<MemoryHolder> holder_;  // The pointer is null until some bytes have been unsent.
-  mutable MemoryCharge charge_;
+  std::shared_ptr<runtime::MemoryHolder> holder_;  // The pointer is null until some bytes have been unsent.
+  mutable runtime::MemoryCharge charge_;
   std::optional<RpcStatus> status_;
   std::function<void()> notify_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_RPC_MEMORY_RPC_H_

@@ -8,7 +8,7 @@
 #include "runtime/memory/memory_clock.h"
 #include "server/rpc/congestion.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Repeats each message; "end" ends the call.
@@ -102,8 +102,8 @@ TEST_F(MemoryRpcTest, ASlowClientShowsInTheUnsentBytes) {
 }
 
 TEST_F(MemoryRpcTest, AStreamPausesBeforeItOverdrawsTheBudgetAndResumesWhenItsClientReads) {
-  MemoryClock clock;
-  const auto budget = std::make_shared<MemoryBudget>(clock, MemoryLimits::ForBuffers(1 << 20, 1000));
+  runtime::MemoryClock clock;
+  const auto budget = std::make_shared<runtime::MemoryBudget>(clock, runtime::MemoryLimits::ForBuffers(1 << 20, 1000));
   const auto call = MemoryRpc::Begin(methods, "/test.Echo/Many");
   call->window_bytes = 0;
   for (int i = 0; i < 100 && call->unsent_bytes() < kCongestedBytes; ++i) {
@@ -122,4 +122,4 @@ TEST_F(MemoryRpcTest, AStreamPausesBeforeItOverdrawsTheBudgetAndResumesWhenItsCl
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

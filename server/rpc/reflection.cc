@@ -12,7 +12,7 @@
 #include "runtime/protos/descriptors.h"
 #include "server/rpc/reflection.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using google::protobuf::DescriptorPool;
@@ -31,7 +31,7 @@ void MoveToAlpha(std::string& name) {
 const DescriptorPool* Pool() {
   static const DescriptorPool* const pool = [] {
     google::protobuf::FileDescriptorProto file;
-    WirePool().FindFileByName("server/rpc/reflection.proto")->CopyTo(&file);
+    runtime::WirePool().FindFileByName("server/rpc/reflection.proto")->CopyTo(&file);
     file.set_name("grpc/reflection/v1alpha/reflection.proto");
     file.set_package("grpc.reflection.v1alpha");
     for (auto& message : *file.mutable_message_type()) {
@@ -43,7 +43,7 @@ const DescriptorPool* Pool() {
       MoveToAlpha(*method.mutable_input_type());
       MoveToAlpha(*method.mutable_output_type());
     }
-    auto* const made = new DescriptorPool(&WirePool());
+    auto* const made = new DescriptorPool(&runtime::WirePool());
     LOCKSTEP_CHECK(made->BuildFile(file) != nullptr);
     return made;
   }();
@@ -146,4 +146,4 @@ void RegisterReflection(RpcMethods& methods) {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -7,11 +7,11 @@
 
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Adds reflection of `methods`, itself included, to it. Requires: `methods` outlives the calls.
 void RegisterReflection(RpcMethods& methods);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_RPC_REFLECTION_H_

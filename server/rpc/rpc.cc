@@ -2,7 +2,7 @@
 
 #include "core/check.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void RpcMethods::Add(std::string name, RpcMethod method) {
   LOCKSTEP_CHECK(name.starts_with('/') && name.find('/', 1) != std::string::npos);
@@ -24,4 +24,4 @@ RpcStatus UnknownMethod(std::string_view name) {
   return {RpcCode::kUnimplemented, "unknown method " + std::string(name.substr(slash + 1)) + " for service " + service};
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

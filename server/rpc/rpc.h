@@ -23,10 +23,12 @@
 #include "base/rpc_code.h"
 
 namespace lockstep::runtime {
+class MemoryBudget;
+}  // namespace lockstep::runtime
+
+namespace lockstep::server {
 
 using lockstep::RpcCode;
-
-class MemoryBudget;
 
 // How a call ended.
 struct RpcStatus {
@@ -94,7 +96,7 @@ class RpcCall : public RpcControl {
   }
 
   // A transport without a budget of its own charges its unsent bytes to `budget` from now on.
-  virtual void ChargeTo(const std::shared_ptr<MemoryBudget>& /*budget*/) {}
+  virtual void ChargeTo(const std::shared_ptr<runtime::MemoryBudget>& /*budget*/) {}
 
   // The whole answer of a unary call.
   void Reply(std::string message) {
@@ -139,6 +141,6 @@ class RpcMethods {
 // How gRPC servers answer a call of a method that they do not have.
 RpcStatus UnknownMethod(std::string_view name);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_RPC_RPC_H_

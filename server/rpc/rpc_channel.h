@@ -11,7 +11,7 @@
 
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // The strings that the string_view fields point to need to stay valid only until RpcChannel::Open returns.
 struct RpcRequest {
@@ -51,6 +51,6 @@ class RpcChannel {
   virtual std::unique_ptr<OpenRpc> Open(const RpcRequest& request, RpcHandler& handler) = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_RPC_RPC_CHANNEL_H_

@@ -9,7 +9,7 @@
 
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Ending this object ends its calls, without telling anybody.
 class RpcClient {
@@ -22,6 +22,6 @@ class RpcClient {
   virtual void Call(std::string_view method, std::string_view message, int64_t timeout_micros, Done done) = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_RPC_RPC_CLIENT_H_

@@ -8,9 +8,9 @@
 #include "kvsm/image.h"
 #include "runtime/snapshot_store.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class ImageSource final : public SnapshotSource {
+class ImageSource final : public runtime::SnapshotSource {
  public:
   ImageSource(const std::shared_ptr<kvsm::Machine>& machine, kvsm::ZnodeReader::Source znodes)
       : image_(machine, znodes) {}
@@ -21,6 +21,6 @@ class ImageSource final : public SnapshotSource {
   kvsm::Image image_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_STORE_IMAGE_SOURCE_H_

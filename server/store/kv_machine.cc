@@ -15,7 +15,7 @@
 #include "runtime/machine/position_row.h"
 #include "server/store/image_source.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Versions forgotten after a batch, and in a turn that does nothing else; fewer, where slices are smaller.
@@ -30,17 +30,17 @@ constexpr size_t kExpected = 16;
 constexpr std::string_view kPositionRow = "P";
 constexpr std::string_view kNoteRow = "N";
 
-void ExpectKeys(const kvsm::Machine& machine, std::span<const Command> commands) {
+void ExpectKeys(const kvsm::Machine& machine, std::span<const runtime::Command> commands) {
   std::array<std::string_view, kExpected> keys;
   size_t count = 0;
-  for (const Command& command : commands.first(std::min(commands.size(), kExpected))) {
+  for (const runtime::Command& command : commands.first(std::min(commands.size(), kExpected))) {
     const std::string_view key = kvsm::KeyOfPut(command.bytes);
     if (!key.empty()) keys[count++] = key;
   }
   machine.Expect(std::span(keys).first(count));
 }
 
-bool AddsUserOrRole(const Command& command) {
+bool AddsUserOrRole(const runtime::Command& command) {
   const auto kind = static_cast<kvsm::CommandKind>(command.bytes.empty() ? 0 : command.bytes[0]);
   if (kvsm::PlainKind(kind) != kvsm::CommandKind::kChangeAuth) return false;
   const std::optional<kvsm::Command> decoded = kvsm::DecodeCommand(command.bytes);
@@ -72,14 +72,14 @@ void KvMachine::SetZnodeObserver(znodes::Observer* observer, std::function<void(
   state_->SetZnodeObserver(observer);
 }
 
-void KvMachine::Apply(std::span<const Command> commands, std::vector<std::string>& replies) {
+void KvMachine::Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) {
   for (size_t applied = 0; applied < commands.size();) {
     applied += ApplySome(commands.subspan(applied), replies);
     LOCKSTEP_CHECK(!is_halted_);  // This function cannot return without a reply to every command.
   }
 }
 
-bool KvMachine::HaltsAt(const Command& command) {
+bool KvMachine::HaltsAt(const runtime::Command& command) {
   // A command that is half applied has passed the check already.
   if (is_halted_ || unsupported_ == nullptr || state_->is_applying()) return is_halted_;
   const absl::Status status = kvsm::CheckSupportedCommand(command.bytes);
@@ -106,7 +106,7 @@ void KvMachine::EnforceHistoryLimit() {
   LOCKSTEP_CHECK(!has_more);
 }
 
-size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) {
+size_t KvMachine::ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) {
   OnRestored();  // A machine around this one may not have passed it on.
   kvsm::Machine& machine = *state();
   // If a load is still wanted although the last call has applied nothing, the caller does not use Prefetch.
@@ -153,7 +153,7 @@ bool KvMachine::ApplyFromCache(std::string_view command, const kvsm::Slice& slic
   return state_->ApplySome(command, slice, reply);
 }
 
-std::function<void()> KvMachine::Prefetch(std::span<const Command> commands) {
+std::function<void()> KvMachine::Prefetch(std::span<const runtime::Command> commands) {
   OnRestored();
   std::function<void()> load = misses_.TakeLoad();
   if (is_stuck_) return load;
@@ -162,10 +162,10 @@ std::function<void()> KvMachine::Prefetch(std::span<const Command> commands) {
   return Chain(is_first_user ? before_users_ : nullptr, Chain(std::move(load), PrefetchKeys(commands)));
 }
 
-std::function<void()> KvMachine::PrefetchKeys(std::span<const Command> commands) {
+std::function<void()> KvMachine::PrefetchKeys(std::span<const runtime::Command> commands) {
   if (state()->is_in_memory()) return nullptr;
   std::vector<kvsm::WantedKey> keys;
-  for (const Command& command : commands) kvsm::AddKeysOfCommand(command.bytes, keys);
+  for (const runtime::Command& command : commands) kvsm::AddKeysOfCommand(command.bytes, keys);
   for (kvsm::WantedKey& wanted : keys)
     wanted.wants_value = wanted.wants_value || (wants_previous_ && wants_previous_(wanted.key));
   return state()->PrefetchForCommands(std::move(keys));
@@ -199,12 +199,12 @@ absl::StatusOr<std::string> KvMachine::Lookup(std::string_view query) {
   return reply;
 }
 
-std::unique_ptr<SnapshotSource> KvMachine::Freeze() {
+std::unique_ptr<runtime::SnapshotSource> KvMachine::Freeze() {
   OnRestored();
   return std::make_unique<ImageSource>(state(), kvsm::ZnodeReader::Source::kEngineIfPersistent);
 }
 
-absl::Status KvMachine::Restore(SnapshotSource& source) {
+absl::Status KvMachine::Restore(runtime::SnapshotSource& source) {
   kvsm::ImageReader reader(storage_->MakeEngine());
   for (uint64_t bytes = 0;;) {
     const absl::StatusOr<std::string> piece = source.Read(state_->work().Threshold(kPieceBytes));
@@ -241,13 +241,13 @@ void KvMachine::OnRestored() {
 
 // ---- A state that lasts.
 
-absl::StatusOr<LogPosition> KvMachine::Open(std::vector<Note>& notes) {
+absl::StatusOr<LogPosition> KvMachine::Open(std::vector<runtime::Note>& notes) {
   auto last = Find(*storage_, notes);
   OnRestored();
   return last;
 }
 
-absl::StatusOr<LogPosition> KvMachine::Find(kvsm::Storage& storage, std::vector<Note>& notes) {
+absl::StatusOr<LogPosition> KvMachine::Find(kvsm::Storage& storage, std::vector<runtime::Note>& notes) {
   auto engine = storage.OpenEngine();
   if (!engine.ok()) return engine.status();
   if (*engine == nullptr) return LogPosition{};
@@ -255,7 +255,8 @@ absl::StatusOr<LogPosition> KvMachine::Find(kvsm::Storage& storage, std::vector<
   if (!machine.ok()) return machine.status();
   if (absl::Status status = kvsm::CheckSupportedVersion((*machine)->cluster_version()); !status.ok()) return status;
   std::optional<LogPosition> last;
-  (*machine)->ScanRows(kPositionRow, [&last](std::string_view, std::string_view row) { last = DecodePosition(row); });
+  (*machine)->ScanRows(kPositionRow,
+                       [&last](std::string_view, std::string_view row) { last = runtime::DecodePosition(row); });
   if (!last.has_value()) return absl::DataLossError("the state of the keys does not say which entry it is after");
   (*machine)->ScanRows(kNoteRow, [&notes](std::string_view name, std::string_view value) {
     notes.push_back({std::string(name.substr(kNoteRow.size())), std::string(value)});
@@ -264,35 +265,37 @@ absl::StatusOr<LogPosition> KvMachine::Find(kvsm::Storage& storage, std::vector<
   return *last;
 }
 
-absl::Status KvMachine::Keep(kvsm::Machine& machine, LogPosition last, std::span<const Note> notes) {
+absl::Status KvMachine::Keep(kvsm::Machine& machine, LogPosition last, std::span<const runtime::Note> notes) {
   LOCKSTEP_CHECK(!machine.is_applying());
-  machine.SetRow(kPositionRow, EncodePosition(last));
-  for (const Note& note : notes) machine.SetRow(std::string(kNoteRow) + note.key, note.value);
+  machine.SetRow(kPositionRow, runtime::EncodePosition(last));
+  for (const runtime::Note& note : notes) machine.SetRow(std::string(kNoteRow) + note.key, note.value);
   return machine.EndTurn();
 }
 
-absl::Status KvMachine::Commit(LogPosition last, std::span<const Note> notes) {
+absl::Status KvMachine::Commit(LogPosition last, std::span<const runtime::Note> notes) {
   OnRestored();
   return Keep(*state(), last, notes);
 }
 
-absl::Status KvMachine::Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) {
+absl::Status KvMachine::Restore(LogPosition last, std::span<const runtime::Note> notes,
+                                runtime::SnapshotSource& source) {
   absl::Status status = Restore(source);
   if (status.ok()) status = Keep(*restored_, last, notes);
   return status.ok() ? storage_->Sync()() : status;
 }
 
-std::function<absl::StatusOr<DurableMachine::Copied>()> KvMachine::Copy() {
+std::function<absl::StatusOr<runtime::DurableMachine::Copied>()> KvMachine::Copy() {
   return [copy = storage_->Copy(std::string(kPositionRow))]() -> absl::StatusOr<Copied> {
     auto copied = copy();
     if (!copied.ok()) return copied.status();
-    const auto last = DecodePosition(copied->row);
+    const auto last = runtime::DecodePosition(copied->row);
     if (!last.has_value()) return absl::DataLossError("the files of the keys do not say which entry they are after");
     return Copied{*last, std::move(copied->files)};
   };
 }
 
-absl::Status KvMachine::RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) {
+absl::Status KvMachine::RestoreFiles(LogPosition last, const runtime::Checkpoint& files,
+                                     std::vector<runtime::Note>& notes) {
   auto storage = storage_->Replace(files);
   if (!storage.ok()) return storage.status();
   const auto found = Find(**storage, notes);
@@ -306,4 +309,4 @@ absl::Status KvMachine::RestoreFiles(LogPosition last, const Checkpoint& files, 
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

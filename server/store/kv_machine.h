@@ -15,25 +15,25 @@
 #include "runtime/machine/retired.h"
 #include "runtime/machine/state_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class KvMachine final : public StateMachine, private DurableMachine {
+class KvMachine final : public runtime::StateMachine, private runtime::DurableMachine {
  public:
   // If `storage` is null, the state is kept in memory.
   explicit KvMachine(std::shared_ptr<kvsm::Storage> storage = nullptr);
 
   // kvsm/command.h defines the encoding of the commands and their replies.
-  void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override;
-  size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override;
-  std::function<void()> Prefetch(std::span<const Command> commands) override;
+  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override;
+  size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override;
+  std::function<void()> Prefetch(std::span<const runtime::Command> commands) override;
   // `query` is a serialized etcdserverpb.RangeRequest, and the reply has the format of a command's reply. An empty
   // query reads nothing; it is for callers that read the state directly once it is up to date.
   absl::StatusOr<std::string> Lookup(std::string_view query) override;
-  std::unique_ptr<SnapshotSource> Freeze() override;
-  absl::Status Restore(SnapshotSource& source) override;
+  std::unique_ptr<runtime::SnapshotSource> Freeze() override;
+  absl::Status Restore(runtime::SnapshotSource& source) override;
   void OnRestored() override;
   // Returns null unless the storage is persistent.
-  DurableMachine* durable() override { return storage_->is_persistent() ? this : nullptr; }
+  runtime::DurableMachine* durable() override { return storage_->is_persistent() ? this : nullptr; }
 
   // Returns the current state, which OnRestored replaces. Call it only on the node's event loop thread.
   const std::shared_ptr<kvsm::Machine>& state() const { return state_; }
@@ -57,14 +57,18 @@ class KvMachine final : public StateMachine, private DurableMachine {
   void SetCompacting(std::function<void()> compacting) { compacting_ = std::move(compacting); }
   // `reply_limit` is called before a command is applied, and returns the size limit of its reply
   // (kvsm::Machine::SetReplyLimit). By default, replies have no limit.
-  void SetReplyLimit(std::function<size_t(const Command&)> reply_limit) { reply_limit_ = std::move(reply_limit); }
+  void SetReplyLimit(std::function<size_t(const runtime::Command&)> reply_limit) {
+    reply_limit_ = std::move(reply_limit);
+  }
   // `wants_previous` returns true if the value that a write to the key replaces will be read, and so is worth
   // prefetching.
   void SetWantsPrevious(std::function<bool(std::string_view key)> wants_previous) {
     wants_previous_ = std::move(wants_previous);
   }
   // `replied` is called right after each command has been applied. It may take the reply's contents.
-  void SetReplied(std::function<void(const Command&, std::string& reply)> replied) { replied_ = std::move(replied); }
+  void SetReplied(std::function<void(const runtime::Command&, std::string& reply)> replied) {
+    replied_ = std::move(replied);
+  }
   // `check_applied` is called right after each kCheckState command (corruption_check.h) has been applied, and
   // receives that command's log index.
   void SetCheckApplied(std::function<void(Index)> check_applied) { check_applied_ = std::move(check_applied); }
@@ -95,25 +99,27 @@ class KvMachine final : public StateMachine, private DurableMachine {
 
  private:
   // The following methods implement DurableMachine.
-  absl::StatusOr<LogPosition> Open(std::vector<Note>& notes) override;
-  absl::Status Commit(LogPosition last, std::span<const Note> notes) override;
+  absl::StatusOr<LogPosition> Open(std::vector<runtime::Note>& notes) override;
+  absl::Status Commit(LogPosition last, std::span<const runtime::Note> notes) override;
   std::function<absl::Status()> Sync() override { return retired_.CloseWith(storage_->Sync()); }
-  absl::Status Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) override;
+  absl::Status Restore(LogPosition last, std::span<const runtime::Note> notes,
+                       runtime::SnapshotSource& source) override;
   std::string checkpoint_form() const override { return storage_->checkpoint_form(); }
   std::function<absl::StatusOr<Copied>()> Copy() override;
-  absl::Status RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) override;
+  absl::Status RestoreFiles(LogPosition last, const runtime::Checkpoint& files,
+                            std::vector<runtime::Note>& notes) override;
   // Opens the key-value state persisted in `storage`. The next call of OnRestored replaces the current state with
   // it. Returns the log position of the opened state, or {0, 0} if `storage` holds no state.
-  absl::StatusOr<LogPosition> Find(kvsm::Storage& storage, std::vector<Note>& notes);
-  static absl::Status Keep(kvsm::Machine& machine, LogPosition last, std::span<const Note> notes);
+  absl::StatusOr<LogPosition> Find(kvsm::Storage& storage, std::vector<runtime::Note>& notes);
+  static absl::Status Keep(kvsm::Machine& machine, LogPosition last, std::span<const runtime::Note> notes);
 
   // Works like kvsm::Machine::ApplySome, but also stops where the command would wait for the disk.
   bool ApplyFromCache(std::string_view command, const kvsm::Slice& slice, std::string& reply);
-  std::function<void()> PrefetchKeys(std::span<const Command> commands);
+  std::function<void()> PrefetchKeys(std::span<const runtime::Command> commands);
   // Keeps `machine` for the next call of OnRestored.
   void SetRestored(std::unique_ptr<kvsm::Machine> machine);
   // Returns true if `command` must not be applied, because it or an earlier command is unsupported.
-  bool HaltsAt(const Command& command);
+  bool HaltsAt(const runtime::Command& command);
 
   void EnforceHistoryLimit();
 
@@ -135,18 +141,18 @@ class KvMachine final : public StateMachine, private DurableMachine {
   bool is_stuck_ = false;  // The last call of ApplySome has ended no command.
   uint64_t pauses_ = 0;
   int64_t history_limit_ = 0;
-  std::function<size_t(const Command&)> reply_limit_;
+  std::function<size_t(const runtime::Command&)> reply_limit_;
   std::function<bool(std::string_view)> wants_previous_;
-  std::function<void(const Command&, std::string&)> replied_;
+  std::function<void(const runtime::Command&, std::string&)> replied_;
   std::shared_ptr<kvsm::Machine> state_;
   uint64_t restores_ = 0;
   std::shared_ptr<kvsm::Machine> restored_;  // Holds the new state from Restore until OnRestored.
   // Holds the storage that backs `restored_`. It is null if `restored_` is backed by the current `storage_`.
   std::shared_ptr<kvsm::Storage> restored_storage_;
-  Retired<kvsm::Storage> retired_;
+  runtime::Retired<kvsm::Storage> retired_;
   std::vector<std::shared_ptr<kvsm::Machine>> old_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_STORE_KV_MACHINE_H_

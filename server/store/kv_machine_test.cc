@@ -10,7 +10,7 @@
 #include "kvsm/command.h"
 #include "kvsm/testing/engines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::DiskDatabase;
@@ -19,7 +19,7 @@ void Put(KvMachine& machine, const std::string& key) {
   etcdserverpb::PutRequest put;
   put.set_key(key);
   const std::string bytes = EncodeCommand(kvsm::CommandKind::kPut, 0, put.SerializeAsString());
-  const std::vector<Command> commands = {{.index = 1, .term = 1, .bytes = bytes}};
+  const std::vector<runtime::Command> commands = {{.index = 1, .term = 1, .bytes = bytes}};
   std::vector<std::string> replies;
   machine.Apply(commands, replies);
 }
@@ -33,7 +33,7 @@ class KvMachineTest : public testing::Test {
     source_ = other.Freeze();
   }
 
-  std::unique_ptr<SnapshotSource> source_;
+  std::unique_ptr<runtime::SnapshotSource> source_;
   KvMachine machine_;
 };
 
@@ -71,7 +71,7 @@ class PersistentKvMachineTest : public testing::Test {
   }
 
   std::unique_ptr<KvMachine> machine;
-  std::vector<Note> notes;
+  std::vector<runtime::Note> notes;
   LogPosition position;
 
   std::shared_ptr<rocksdb::Env> memory_ = kvsm::MakeFilesInMemory();
@@ -82,11 +82,11 @@ TEST_F(PersistentKvMachineTest, ARestartResumesFromTheLastCommit) {
   EXPECT_EQ(position, LogPosition());
   Put(*machine, "a");
   Put(*machine, "b");
-  EXPECT_TRUE(machine->durable()->Commit({3, 7}, std::vector<Note>{{"x", "1"}, {"w", "2"}, {"y", "3"}}).ok());
-  EXPECT_TRUE(machine->durable()->Commit({3, 8}, std::vector<Note>{{"x", ""}}).ok());
+  EXPECT_TRUE(machine->durable()->Commit({3, 7}, std::vector<runtime::Note>{{"x", "1"}, {"w", "2"}, {"y", "3"}}).ok());
+  EXPECT_TRUE(machine->durable()->Commit({3, 8}, std::vector<runtime::Note>{{"x", ""}}).ok());
   Start();
   EXPECT_EQ(position, (LogPosition{3, 8}));
-  EXPECT_EQ(notes, (std::vector<Note>{{"w", "2"}, {"y", "3"}}));
+  EXPECT_EQ(notes, (std::vector<runtime::Note>{{"w", "2"}, {"y", "3"}}));
   EXPECT_EQ(machine->state()->key_count(), 2);
   EXPECT_EQ(machine->state()->revision(), 3);
 }
@@ -96,8 +96,8 @@ TEST_F(PersistentKvMachineTest, ARestoreReplacesTheStateAndItsMetadata) {
   for (const char* const key : {"a", "b", "c"}) Put(other, key);
   Start();
   Put(*machine, "old");
-  EXPECT_TRUE(machine->durable()->Commit({1, 2}, std::vector<Note>{{"x", "1"}}).ok());
-  EXPECT_TRUE(machine->durable()->Restore({2, 9}, std::vector<Note>{{"y", "2"}}, *other.Freeze()).ok());
+  EXPECT_TRUE(machine->durable()->Commit({1, 2}, std::vector<runtime::Note>{{"x", "1"}}).ok());
+  EXPECT_TRUE(machine->durable()->Restore({2, 9}, std::vector<runtime::Note>{{"y", "2"}}, *other.Freeze()).ok());
   EXPECT_EQ(machine->state()->key_count(), 1) << "whoever reads the state reads on until the host's thread says so";
   machine->OnRestored();
   EXPECT_EQ(machine->state()->key_count(), 3);
@@ -107,7 +107,7 @@ TEST_F(PersistentKvMachineTest, ARestoreReplacesTheStateAndItsMetadata) {
   }
   Start();
   EXPECT_EQ(position, (LogPosition{2, 10}));
-  EXPECT_EQ(notes, (std::vector<Note>{{"y", "2"}}));
+  EXPECT_EQ(notes, (std::vector<runtime::Note>{{"y", "2"}}));
   EXPECT_EQ(machine->state()->key_count(), 4);
 }
 
@@ -172,7 +172,7 @@ TEST_F(PersistentKvMachineTest, ALoginWritesOneRowAndTokensSurviveEveryClusterVe
 TEST_F(PersistentKvMachineTest, WhatIsFrozenIsReadElsewhereWhileCommandsAreApplied) {
   Start();
   for (int i = 0; i < 300; ++i) Put(*machine, "a" + std::to_string(i));
-  const std::unique_ptr<SnapshotSource> frozen = machine->Freeze();
+  const std::unique_ptr<runtime::SnapshotSource> frozen = machine->Freeze();
   std::thread reader([&frozen] {
     KvMachine other;
     EXPECT_TRUE(other.Restore(*frozen).ok());
@@ -214,4 +214,4 @@ TEST_F(PersistentKvMachineTest, AnotherMembersCheckpointReplacesTheState) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -10,7 +10,7 @@
 #include "runtime/limits/admission_queue.h"
 #include "runtime/limits/memory_budget.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ReplicatedStore {
  public:
@@ -25,13 +25,13 @@ class ReplicatedStore {
   // `changed`, which may be null, is called when this member learns of a leader with a new term.
   virtual void SetLeaderChanged(std::function<void()> changed) = 0;
   // Returns the budget that all of the member's ports share.
-  virtual const std::shared_ptr<MemoryBudget>& memory() const = 0;
+  virtual const std::shared_ptr<runtime::MemoryBudget>& memory() const = 0;
   // Returns the queue in which the writes of all ports wait. A source is the number of a connection's MemoryHolder.
-  virtual AdmissionQueue& writes() = 0;
+  virtual runtime::AdmissionQueue& writes() = 0;
   // Returns the quota that is in force.
   virtual int64_t quota_bytes() const = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_STORE_REPLICATED_STORE_H_

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr std::array<std::string_view, 4> kNames = {"debug", "info", "warn", "error"};
@@ -83,15 +83,15 @@ class LogLines::Notes {
     }
   }
 
-  std::vector<LogNote> Take() {
+  std::vector<runtime::LogNote> Take() {
     const std::lock_guard lock(mutex_);
-    if (left_out_ > 0) notes_.push_back(LogNote::ForLeftOut(std::exchange(left_out_, 0)));
+    if (left_out_ > 0) notes_.push_back(runtime::LogNote::ForLeftOut(std::exchange(left_out_, 0)));
     return std::exchange(notes_, {});
   }
 
  private:
   std::mutex mutex_;  // Guards the other members.
-  std::vector<LogNote> notes_;
+  std::vector<runtime::LogNote> notes_;
   uint64_t left_out_ = 0;
 };
 
@@ -100,7 +100,7 @@ LogLines::LogLines(LogLevel least, Output output)
       output_(output != nullptr ? std::move(output) : WriteToStandardError),
       notes_(std::make_shared<Notes>()) {}
 
-std::vector<LogNote> LogLines::TakeNotes() const { return notes_->Take(); }
+std::vector<runtime::LogNote> LogLines::TakeNotes() const { return notes_->Take(); }
 
 void LogLines::Debug(std::string_view what, std::initializer_list<Field> fields) const {
   Write(LogLevel::kDebug, what, fields);
@@ -162,4 +162,4 @@ bool SeldomLines::Write(LogLevel level, std::string_view what, std::vector<LogLi
   return true;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

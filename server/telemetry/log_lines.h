@@ -24,7 +24,7 @@
 #include "runtime/clock.h"
 #include "runtime/timing/recorded_notes.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 enum class LogLevel : uint8_t { kDebug, kInfo, kWarn, kError };
 
@@ -54,7 +54,7 @@ class LogLines {
 
   // Returns the warnings and errors since the last call, whatever the level is. Of very many, the last note counts the
   // rest. Any thread may call it.
-  std::vector<LogNote> TakeNotes() const;
+  std::vector<runtime::LogNote> TakeNotes() const;
 
  private:
   class Notes;
@@ -95,7 +95,7 @@ class EventLimiter {
 class SeldomLines {
  public:
   // Both outlive this object.
-  SeldomLines(const LogLines& log, const Clock& clock) : log_(log), clock_(clock) {}
+  SeldomLines(const LogLines& log, const runtime::Clock& clock) : log_(log), clock_(clock) {}
 
   // Return whether the line was written. Require: `fields` is not empty.
   bool Info(std::string_view what, std::vector<LogLines::Field> fields) {
@@ -109,7 +109,7 @@ class SeldomLines {
   bool Write(LogLevel level, std::string_view what, std::vector<LogLines::Field> fields);
 
   const LogLines& log_;
-  const Clock& clock_;
+  const runtime::Clock& clock_;
   EventLimiter limiter_;
 };
 
@@ -117,6 +117,6 @@ class SeldomLines {
 std::string LogLine(LogLevel level, int64_t wall_millis, std::string_view what,
                     const std::vector<LogLines::Field>& fields);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_TELEMETRY_LOG_LINES_H_

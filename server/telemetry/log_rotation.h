@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct LogRotation {
   uint64_t bytes_max = 0;   // A file is rotated at this size.
@@ -14,6 +14,6 @@ struct LogRotation {
   bool local_time = false;  // If true, the names of rotated files use the local time, and not UTC.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_TELEMETRY_LOG_ROTATION_H_

@@ -4,14 +4,14 @@
 
 #include "runtime/prometheus_text.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class MetricsText : public PrometheusText {
+class MetricsText : public runtime::PrometheusText {
  public:
   // Adds the kernel's statistics of this process.
   void AddProcess();
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_TELEMETRY_METRICS_H_

@@ -7,7 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "kvsm/members.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 std::string IdText(NodeId node) { return absl::StrFormat("%x", kvsm::MemberId(node.number, node.incarnation)); }
@@ -62,8 +62,8 @@ void PeerMonitor::LogUnreachableVoters(const Configuration& configuration, NodeI
   seldom_.Warn("waiting for a quorum", {{"missing", absl::StrJoin(missing, ", ")}});
 }
 
-void PeerMonitor::AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,
-                             const std::map<NodeId, Durations>& round_trips) const {
+void PeerMonitor::AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, runtime::PeerTraffic>& traffic,
+                             const std::map<NodeId, runtime::Durations>& round_trips) const {
   metrics.Gauge("etcd_network_active_peers", "Whether there is a connection to a member.");
   for (const auto& [id, peer] : peers_) {
     if (peer.reach == Reach::kUnknown) continue;
@@ -85,4 +85,4 @@ void PeerMonitor::AddMetrics(MetricsText& metrics, NodeId self, const std::map<N
   for (const auto& [id, durations] : round_trips) metrics.Value(durations, {{"To", IdText(id)}});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

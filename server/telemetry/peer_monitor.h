@@ -13,7 +13,7 @@
 #include "server/telemetry/log_lines.h"
 #include "server/telemetry/metrics.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class PeerMonitor {
  public:
@@ -36,8 +36,8 @@ class PeerMonitor {
   std::string AddressConflict(const Configuration& configuration = {}) const;
 
   // Adds the connection, traffic and round-trip metrics of each peer, under etcd's names.
-  void AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,
-                  const std::map<NodeId, Durations>& round_trips) const;
+  void AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, runtime::PeerTraffic>& traffic,
+                  const std::map<NodeId, runtime::Durations>& round_trips) const;
 
  private:
   // Reach says whether a peer is reachable. After a lost connection this is unknown, because a member reconnects only
@@ -59,6 +59,6 @@ class PeerMonitor {
   std::map<NodeId, Peer> peers_;  // Holds every peer for which a connection was ever attempted.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_TELEMETRY_PEER_MONITOR_H_

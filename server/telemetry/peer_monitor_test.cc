@@ -4,7 +4,7 @@
 
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Checks the log lines and metrics that an operator sees.
@@ -18,7 +18,7 @@ class PeerMonitorTest : public testing::Test {
   }
   static absl::Status Refused() { return absl::UnavailableError("connection refused"); }
 
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   const LogLines log{LogLevel::kInfo};
   SeldomLines seldom{log, clock};
   PeerMonitor watch{log, seldom, [](NodeId id) { return "m" + std::to_string(id.number); }};
@@ -63,7 +63,7 @@ TEST_F(PeerMonitorTest, ARemovedMemberAtTheOwnAddressIsNoConflict) {
 
 TEST_F(PeerMonitorTest, ExportsPeerMetrics) {
   watch.OnDisconnected({2, 0}, Refused(), false);
-  Durations trips;
+  runtime::Durations trips;
   trips.Add(3000);
   trips.Add(20'000);
   MetricsText metrics;
@@ -92,4 +92,4 @@ TEST_F(PeerMonitorTest, LogsTheVotersMissingForAQuorum) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,7 +11,7 @@
 
 #include "server/telemetry/metrics.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Static initialization runs before main, so this is the time at which the process started.
@@ -56,4 +56,4 @@ void MetricsText::AddProcess() {
   Gauge("process_max_fds", "Maximum number of open file descriptors.", static_cast<double>(files.limit.value_or(0)));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct FileUsage {
   std::optional<int64_t> open;
@@ -14,6 +14,6 @@ struct FileUsage {
 
 FileUsage ReadFileUsage();
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_TELEMETRY_PROCESS_METRICS_H_

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void SnapshotMonitor::OnStep(const Input& input, const EffectSink& effects) {
   if (const auto* const installed = std::get_if<input::SnapshotInstalled>(&input.event); installed != nullptr) {
@@ -30,4 +30,4 @@ void SnapshotMonitor::OnStep(const Input& input, const EffectSink& effects) {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -10,7 +10,7 @@
 #include "core/input.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class SnapshotMonitor {
  public:
@@ -29,6 +29,6 @@ class SnapshotMonitor {
   uint64_t bytes_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_TELEMETRY_SNAPSHOT_MONITOR_H_

@@ -6,7 +6,7 @@
 
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Checks the log lines that an operator sees while a member joins.
@@ -25,7 +25,7 @@ class SnapshotMonitorTest : public testing::Test {
 
   const ConfigurationEntry configuration{0, {.voters = {{1, 0}, {2, 0}}}};
   std::string lines;
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   const LogLines log{LogLevel::kInfo, [this](std::string_view line) { lines += line; }};
   SeldomLines seldom{log, clock};
   SnapshotMonitor watch{log, seldom, [](NodeId id) { return "m" + std::to_string(id.number); }};
@@ -53,4 +53,4 @@ TEST_F(SnapshotMonitorTest, ReceiverLogsStartAndDuration) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_format.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 std::string SecondsText(int64_t micros) {
   return absl::StrFormat("%d.%03ds", micros / 1'000'000, micros / 1'000 % 1'000);
@@ -34,4 +34,4 @@ void Symptom::Poll(int64_t now_micros) {
   next_line_micros_.reset();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "runtime/timing/episode.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Formats a duration for a log line, as in "1.250s".
 std::string SecondsText(int64_t micros);
@@ -43,10 +43,10 @@ class Symptom {
   const int64_t unit_micros_;
   const char* const message_;
   const Fields subject_;
-  std::optional<Episode> episode_;
+  std::optional<runtime::Episode> episode_;
   std::optional<int64_t> next_line_micros_;  // This is set once the episode has been logged.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_TELEMETRY_SYMPTOM_H_

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class SymptomTest : public testing::Test {
@@ -44,4 +44,4 @@ TEST_F(SymptomTest, LastingTroubleIsLoggedAtOnceThenRarelyAndAtItsEnd) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

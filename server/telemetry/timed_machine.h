@@ -10,18 +10,19 @@
 #include "runtime/machine/forwarding_machine.h"
 #include "server/telemetry/metrics.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class TimedMachine final : public ForwardingMachine {
+class TimedMachine final : public runtime::ForwardingMachine {
  public:
   // Everything outlives this object.
-  TimedMachine(const Clock& clock, StateMachine& machine) : ForwardingMachine(machine), clock_(clock) {}
+  TimedMachine(const runtime::Clock& clock, runtime::StateMachine& machine)
+      : runtime::ForwardingMachine(machine), clock_(clock) {}
 
-  void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
+  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     inner_.Apply(commands, replies);
     commands_ += commands.size();
   }
-  size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override {
+  size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     const int64_t begun = clock_.ReadMonotonic().micros;
     const size_t applied = inner_.ApplySome(commands, replies);
     applied_.Add(clock_.ReadMonotonic().micros - begun);
@@ -30,15 +31,15 @@ class TimedMachine final : public ForwardingMachine {
   }
 
   // Of batches.
-  const Durations& applied() const { return applied_; }
+  const runtime::Durations& applied() const { return applied_; }
   uint64_t commands() const { return commands_; }
 
  private:
-  const Clock& clock_;
-  Durations applied_;
+  const runtime::Clock& clock_;
+  runtime::Durations applied_;
   uint64_t commands_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_TELEMETRY_TIMED_MACHINE_H_

@@ -16,7 +16,7 @@ namespace lockstep::tests {
 namespace {
 
 using kvsm::CommandKind;
-using runtime::BboltReader;
+using server::BboltReader;
 
 // Returns the keys of the B+ tree that `cursor` iterates over, and checks that they are in ascending order.
 std::vector<std::string> KeysOf(BboltReader::Cursor cursor) {
@@ -31,7 +31,7 @@ std::vector<std::string> KeysOf(BboltReader::Cursor cursor) {
 
 // Returns true if the database converts into a snapshot that the state machine can load.
 bool Restores(std::string_view database) {
-  const auto state = runtime::EtcdState::Open(std::string(database));
+  const auto state = server::EtcdState::Open(std::string(database));
   if (!state.ok()) return false;
   kvsm::ImageReader reader(std::make_unique<kvsm::MemoryEngine>());
   while (true) {
@@ -43,7 +43,7 @@ bool Restores(std::string_view database) {
 }
 
 std::string Backup(const std::shared_ptr<kvsm::Machine>& machine) {
-  runtime::EtcdBackup backup(machine);
+  server::EtcdBackup backup(machine);
   std::string database;
   for (std::string piece = *backup.Read(0); !piece.empty(); piece = *backup.Read(0)) database += piece;
   return database;

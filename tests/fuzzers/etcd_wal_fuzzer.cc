@@ -88,7 +88,7 @@ bool FuzzOne(std::string_view input) {
   // Silence protobuf, which would otherwise log every string that is not UTF-8.
   const google::protobuf::LogSilencer silencer;
   const std::string file = (input[0] & 1) == 0 ? std::string(input.substr(1)) : ToFile(input.substr(1));
-  runtime::EtcdLog log(kApplied);
+  server::EtcdLog log(kApplied);
   const absl::Status status = log.Take("0000000000000000-0000000000000000.wal", file, (input[0] & 2) != 0);
   LOCKSTEP_CHECK(status.ok() || absl::IsDataLoss(status));
   if (!status.ok()) return false;
@@ -97,7 +97,7 @@ bool FuzzOne(std::string_view input) {
   uint64_t index = kApplied;
   for (const runtime::proto::EtcdEntry& entry : log.entries()) {
     LOCKSTEP_CHECK(entry.index() == ++index);
-    runtime::ApplyEtcdEntry(entry, hash, machine);
+    server::ApplyEtcdEntry(entry, hash, machine);
   }
   return index > kApplied;
 }

@@ -19,7 +19,7 @@
 namespace lockstep::tests {
 namespace {
 
-using runtime::RpcCall;
+using server::RpcCall;
 
 enum Mode : uint8_t { kRaw, kTxnBody, kWatchBody, kWebSocket, kModes };
 
@@ -32,7 +32,7 @@ std::string Post(const char* path, const std::string& body) {
 }
 
 // EchoWatch answers each request with an event for the key that the request names.
-class EchoWatch final : public runtime::RpcStream {
+class EchoWatch final : public server::RpcStream {
  public:
   EchoWatch(std::shared_ptr<RpcCall> call, int& served) : call_(std::move(call)), served_(served) {}
   void OnMessage(std::string_view message) override {
@@ -60,24 +60,24 @@ Outcome Serve(std::string_view bytes, size_t piece_bytes) {
   Outcome outcome;
   std::vector<std::weak_ptr<RpcCall>> calls;
   runtime::MemoryClock clock;
-  runtime::RpcMethods methods;
+  server::RpcMethods methods;
   methods.Add("/etcdserverpb.KV/Txn",
-              runtime::RpcUnary([&](std::string_view message, const std::shared_ptr<RpcCall>& call) {
+              server::RpcUnary([&](std::string_view message, const std::shared_ptr<RpcCall>& call) {
                 calls.push_back(call);
                 if (etcdserverpb::TxnRequest().ParseFromString(std::string(message))) ++outcome.served;
                 call->Reply("");
               }));
-  methods.Add("/etcdserverpb.Watch/Watch", runtime::RpcBegin([&](std::shared_ptr<RpcCall> call) {
+  methods.Add("/etcdserverpb.Watch/Watch", server::RpcBegin([&](std::shared_ptr<RpcCall> call) {
                 calls.push_back(call);
                 return std::make_unique<EchoWatch>(std::move(call), outcome.served);
               }));
-  runtime::JsonGateway gateway(clock, methods);
-  const auto pages = [&gateway](const runtime::HttpRequest& request, const auto& reply) {
+  server::JsonGateway gateway(clock, methods);
+  const auto pages = [&gateway](const server::HttpRequest& request, const auto& reply) {
     if (!gateway.Serve(request, reply)) reply->Respond({.status = 404, .body = request.host + request.path});
   };
-  runtime::HttpService service{.clock = clock, .scheduler = clock, .methods = methods, .pages = pages};
-  runtime::HttpServer server(service);
-  runtime::TestPipe pipe(server);
+  server::HttpService service{.clock = clock, .scheduler = clock, .methods = methods, .pages = pages};
+  server::HttpServer server(service);
+  server::TestPipe pipe(server);
   for (size_t at = 0; at < bytes.size(); at += piece_bytes) {
     pipe.Write(bytes.substr(at, piece_bytes));
     clock.Advance(0);
@@ -132,7 +132,7 @@ std::vector<std::string> FuzzSeeds() {
                            WebSocketFrame(0x80, watch.substr(9)) + std::string("\x82\xfe\0\2\0\0\0\0{}", 10) +
                            WebSocketFrame(0x88, "\x03\xe8")),
       seed(kRaw, Http2Post("/v3/watch", "application/json", watch)),
-      seed(kRaw, Http2Post("/etcdserverpb.Watch/Watch", "application/grpc", runtime::GrpcMessage(""))),
+      seed(kRaw, Http2Post("/etcdserverpb.Watch/Watch", "application/grpc", server::GrpcMessage(""))),
   };
 }
 

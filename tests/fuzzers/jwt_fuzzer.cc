@@ -16,7 +16,7 @@
 namespace lockstep::tests {
 namespace {
 
-using runtime::Jwt;
+using server::Jwt;
 
 constexpr std::string_view kSecret = "a secret for the fuzzer";
 constexpr int64_t kNow = 1000;

@@ -17,7 +17,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace lockstep::runtime::bbolt {
+namespace lockstep::server::bbolt {
 
 inline constexpr size_t kPageHeadBytes = 16;
 inline constexpr size_t kEntryBytes = 16;
@@ -42,6 +42,6 @@ inline uint64_t SumOf(std::string_view bytes) {
   return sum;
 }
 
-}  // namespace lockstep::runtime::bbolt
+}  // namespace lockstep::server::bbolt
 
 #endif  // LOCKSTEP_SERVER_ETCD_FILES_BBOLT_FORMAT_H_

@@ -6,7 +6,7 @@
 #include "base/little_endian.h"
 #include "server/etcd/files/bbolt_format.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kPageBytesMin = 512;
@@ -15,7 +15,7 @@ constexpr size_t kDepthMax = 64;
 
 template <typename Number>
 Number At(std::string_view bytes, size_t offset) {
-  return LoadLittle<Number>(bytes.data() + offset);
+  return runtime::LoadLittle<Number>(bytes.data() + offset);
 }
 
 // Returns the page size from the header page at offset `at`, or 0 if there is no valid header.
@@ -184,4 +184,4 @@ bool BboltReader::Cursor::Next() {
   return false;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

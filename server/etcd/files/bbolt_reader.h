@@ -20,7 +20,7 @@
 #include "absl/status/statusor.h"
 #include "server/common/file_input.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using BboltInput = FileInput;
 
@@ -96,6 +96,6 @@ class BboltReader {
   uint64_t pages_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_FILES_BBOLT_READER_H_

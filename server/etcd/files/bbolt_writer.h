@@ -20,7 +20,7 @@
 #include <string_view>
 #include <vector>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 inline constexpr size_t kBboltPageBytes = 4096;
 inline constexpr uint64_t kBboltFirstPage = 3;  // Pages 0 to 2 are the two meta pages and the empty free list.
@@ -85,6 +85,6 @@ class BboltTree {
   size_t child_ = 0;  // Holds the index of the first child of the next branch to write.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_FILES_BBOLT_WRITER_H_

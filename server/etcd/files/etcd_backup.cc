@@ -11,7 +11,7 @@
 #include "server/etcd/files/etcd_files.pb.h"
 #include "server/etcd/files/etcd_form.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using Entries = std::vector<std::pair<std::string, std::string>>;
@@ -46,7 +46,7 @@ Entries AlarmsOf(const kvsm::Machine& machine) {
 
 std::string RecordOf(const kvsm::LeaseTerm& lease, int64_t log_millis) {
   const int64_t left = std::max<int64_t>(1, (lease.deadline_millis - log_millis + 999) / 1000);
-  proto::EtcdLease record;
+  runtime::proto::EtcdLease record;
   record.set_id(lease.id);
   record.set_ttl_seconds(lease.ttl_seconds);
   if (left < lease.ttl_seconds) record.set_remaining_seconds(left);
@@ -385,4 +385,4 @@ void EtcdBackup::WriteFront() {
   part_ = Part::kWriteLeases;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -26,9 +26,9 @@
 #include "runtime/snapshot_store.h"
 #include "server/etcd/files/bbolt_writer.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class EtcdBackup final : public SnapshotSource {
+class EtcdBackup final : public runtime::SnapshotSource {
  public:
   // At this size, the in-memory index from revisions to keys holds about two million keys of 30 bytes each.
   static constexpr size_t kIndexBytesDefault = 128 << 20;
@@ -150,6 +150,6 @@ class EtcdBackup final : public SnapshotSource {
   std::string next_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_FILES_ETCD_BACKUP_H_

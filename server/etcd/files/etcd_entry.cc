@@ -9,7 +9,7 @@
 #include "kvsm/command.h"
 #include "kvsm/command.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::CommandKind;
@@ -31,7 +31,7 @@ void SetHash(const HashPasswordOf& hash, Request& request) {
 }
 
 // Returns the auth change in `command`, or an empty message if `command` is not an auth change.
-kvsm::proto::ChangeAuth ChangeOf(const proto::EtcdCommand& command, const HashPasswordOf& hash) {
+kvsm::proto::ChangeAuth ChangeOf(const runtime::proto::EtcdCommand& command, const HashPasswordOf& hash) {
   kvsm::proto::ChangeAuth change;
   if (command.has_auth_enable()) {
     change.mutable_enable();
@@ -63,10 +63,10 @@ kvsm::proto::ChangeAuth ChangeOf(const proto::EtcdCommand& command, const HashPa
 
 }  // namespace
 
-void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, kvsm::Machine& machine) {
-  proto::EtcdCommand command;
+void ApplyEtcdEntry(const runtime::proto::EtcdEntry& entry, const HashPasswordOf& hash, kvsm::Machine& machine) {
+  runtime::proto::EtcdCommand command;
   if (entry.type() != kNormalEntryType || !command.ParseFromString(entry.data())) return;
-  const proto::EtcdCommand::Header& header = command.header();
+  const runtime::proto::EtcdCommand::Header& header = command.header();
   const kvsm::Asker user = header.username().empty() ? kvsm::Asker()
                                                      : kvsm::Asker{kvsm::Asker::Kind::kUser, header.username(),
                                                                    std::numeric_limits<uint64_t>::max()};
@@ -95,4 +95,4 @@ void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, k
   apply(user, CommandKind::kChangeAuth, change.SerializeAsString());
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

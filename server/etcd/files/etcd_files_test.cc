@@ -21,7 +21,7 @@
 #include "server/etcd/files/etcd_log.h"
 #include "server/etcd/files/etcd_state.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::CommandKind;
@@ -45,10 +45,10 @@ void Put(kvsm::Machine& machine, const std::string& key, const std::string& valu
 }
 
 absl::StatusOr<std::shared_ptr<kvsm::Machine>> Restore(const std::string& database) {
-  MemoryDisk disk;
-  MemoryClock clock;
-  DiskFaults faults;
-  MemoryFiles files(disk, clock, faults);
+  runtime::MemoryDisk disk;
+  runtime::MemoryClock clock;
+  runtime::DiskFaults faults;
+  runtime::MemoryFiles files(disk, clock, faults);
   // The tiny buffer makes the external sort of the keys spill many sorted runs to disk.
   const auto state = EtcdState::Open(FileInput::Of(database), {.files = &files, .path = "sort", .buffer_bytes = 200});
   if (!state.ok()) return state.status();
@@ -223,8 +223,8 @@ TEST(EtcdFilesTest, LeasesKeepTheirRemainingTime) {
 // ---- Reading etcd's write-ahead log.
 
 std::string Record(int64_t type, const std::string& data, uint32_t& crc) {
-  if (type != 4) crc = ExtendCrc32c(crc, data);
-  proto::EtcdLogRecord record;
+  if (type != 4) crc = runtime::ExtendCrc32c(crc, data);
+  runtime::proto::EtcdLogRecord record;
   record.set_type(type);
   record.set_crc(crc);
   record.set_data(data);
@@ -233,12 +233,12 @@ std::string Record(int64_t type, const std::string& data, uint32_t& crc) {
   const uint64_t padding = (8 - size % 8) % 8;
   bytes.resize(size + padding);
   std::string whole;
-  AppendLittle(whole, padding == 0 ? size : size | (0x80 | padding) << 56);
+  runtime::AppendLittle(whole, padding == 0 ? size : size | (0x80 | padding) << 56);
   return whole + bytes;
 }
 
 std::string EntryRecord(uint64_t index, const std::string& data, uint32_t& crc, uint64_t term = 2) {
-  proto::EtcdEntry entry;
+  runtime::proto::EtcdEntry entry;
   entry.set_index(index);
   entry.set_term(term);
   entry.set_data(data);
@@ -247,7 +247,8 @@ std::string EntryRecord(uint64_t index, const std::string& data, uint32_t& crc, 
 
 std::string Taken(const EtcdLog& log) {
   std::string text;
-  for (const proto::EtcdEntry& entry : log.entries()) text += std::to_string(entry.index()) + entry.data() + " ";
+  for (const runtime::proto::EtcdEntry& entry : log.entries())
+    text += std::to_string(entry.index()) + entry.data() + " ";
   return text;
 }
 
@@ -306,7 +307,7 @@ TEST(EtcdFilesTest, DamageBeforeLaterRecordsIsNoTornWrite) {
 }
 
 std::string SnapshotRecord(uint64_t index, uint64_t term, uint32_t& crc) {
-  proto::EtcdSnapshotMarker snapshot;
+  runtime::proto::EtcdSnapshotMarker snapshot;
   snapshot.set_index(index);
   snapshot.set_term(term);
   return Record(5, snapshot.SerializeAsString(), crc);
@@ -351,16 +352,16 @@ RC_GTEST_PROP(EtcdFiles, ADamagedLogIsAnErrorOrItsBeginning, ()) {
   const bool is_whole = log.Take("one", file, *rc::gen::arbitrary<bool>()).ok();
   RC_ASSERT(log.entries().size() <= 20u);
   if (is_whole) {
-    for (const proto::EtcdEntry& entry : log.entries()) RC_ASSERT(entry.data().size() == entry.index() * 30);
+    for (const runtime::proto::EtcdEntry& entry : log.entries()) RC_ASSERT(entry.data().size() == entry.index() * 30);
   }
 }
 
 TEST(EtcdFilesTest, EntriesDoWhatTheyDidInEtcd) {
   const std::shared_ptr<kvsm::Machine> machine = NewMachine();
-  const auto apply = [&machine](proto::EtcdCommand command, const std::string& user = "") {
+  const auto apply = [&machine](runtime::proto::EtcdCommand command, const std::string& user = "") {
     command.mutable_header()->set_username(user);
     command.mutable_header()->set_auth_revision(machine->auth().revision());
-    proto::EtcdEntry entry;
+    runtime::proto::EtcdEntry entry;
     entry.set_data(command.SerializeAsString());
     ApplyEtcdEntry(
         entry, [](const std::string& password) { return "hash of " + password; }, *machine);
@@ -368,7 +369,7 @@ TEST(EtcdFilesTest, EntriesDoWhatTheyDidInEtcd) {
   const auto put = [](const std::string& key) {
     etcdserverpb::PutRequest request;
     request.set_key(key);
-    proto::EtcdCommand command;
+    runtime::proto::EtcdCommand command;
     command.set_put(request.SerializeAsString());
     return command;
   };
@@ -377,7 +378,7 @@ TEST(EtcdFilesTest, EntriesDoWhatTheyDidInEtcd) {
   etcdserverpb::AuthUserAddRequest add;
   add.set_name("root");
   add.set_password("word");
-  proto::EtcdCommand command;
+  runtime::proto::EtcdCommand command;
   command.set_auth_user_add(add.SerializeAsString());
   apply(command);
   EXPECT_EQ(machine->auth().users().at("root").password_hash(), "hash of word") << "as etcd 3.4 has it";
@@ -404,4 +405,4 @@ TEST(EtcdFilesTest, EntriesDoWhatTheyDidInEtcd) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

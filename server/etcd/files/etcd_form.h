@@ -8,7 +8,7 @@
 
 #include "base/big_endian.h"
 
-namespace lockstep::runtime::etcd {
+namespace lockstep::server::etcd {
 
 inline constexpr std::string_view kAlarms = "alarm";
 inline constexpr std::string_view kAuth = "auth";
@@ -45,6 +45,6 @@ inline std::string VersionPlace(int64_t revision, uint32_t sub, bool is_deletion
   return place;
 }
 
-}  // namespace lockstep::runtime::etcd
+}  // namespace lockstep::server::etcd
 
 #endif  // LOCKSTEP_SERVER_ETCD_FILES_ETCD_FORM_H_

@@ -7,7 +7,7 @@
 #include "base/crc32c.h"
 #include "base/little_endian.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kMetadataType = 1;
@@ -36,10 +36,10 @@ bool HoldsRecord(std::string_view bytes) {
   // A value may look like many records, so the bytes that are parsed have a bound.
   uint64_t budget = 4 * bytes.size();
   for (; bytes.size() > kLengthBytes; bytes.remove_prefix(kLengthBytes)) {
-    const uint64_t size = LoadLittle<uint64_t>(bytes.data()) & 0xffffffffffffff;
+    const uint64_t size = runtime::LoadLittle<uint64_t>(bytes.data()) & 0xffffffffffffff;
     if (size == 0 || size > std::min({bytes.size() - kLengthBytes, kRecordBytesMax, budget})) continue;
     budget -= size;
-    proto::EtcdLogRecord record;
+    runtime::proto::EtcdLogRecord record;
     if (record.ParseFromArray(bytes.data() + kLengthBytes, static_cast<int>(size)) && !record.data().empty() &&
         (record.type() == kEntryType || record.type() == kStateType)) {
       return true;
@@ -60,7 +60,7 @@ std::optional<uint64_t> EtcdLog::FirstIndexOf(std::string_view name) {
 
 absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool is_last) {
   for (size_t at = 0; bytes.size() - at >= kLengthBytes;) {
-    const auto length = LoadLittle<uint64_t>(bytes.data() + at);
+    const auto length = runtime::LoadLittle<uint64_t>(bytes.data() + at);
     const uint64_t size = length & 0xffffffffffffff;
     const uint64_t padding = length >> 63 == 0 ? 0 : length >> 56 & 7;
     const std::string_view rest = bytes.substr(at + kLengthBytes);
@@ -76,9 +76,9 @@ absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool i
       if (is_last) return end_here();
       return damaged("a record extends past the end of the file");
     }
-    proto::EtcdLogRecord record;
+    runtime::proto::EtcdLogRecord record;
     const bool is_one = size <= kRecordBytesMax && record.ParseFromArray(rest.data(), static_cast<int>(size));
-    const uint32_t crc = record.type() == kCrcType ? record.crc() : ExtendCrc32c(crc_, record.data());
+    const uint32_t crc = record.type() == kCrcType ? record.crc() : runtime::ExtendCrc32c(crc_, record.data());
     if (!is_one || crc != record.crc()) {
       if (is_last && IsTorn(rest.substr(0, size + padding), at + kLengthBytes)) return end_here();
       return damaged("a record is corrupt");
@@ -93,19 +93,19 @@ absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool i
   return absl::OkStatus();
 }
 
-absl::Status EtcdLog::TakeRecord(const proto::EtcdLogRecord& record) {
+absl::Status EtcdLog::TakeRecord(const runtime::proto::EtcdLogRecord& record) {
   if (record.type() == kEntryType) return TakeEntry(record);
   if (record.type() == kSnapshotType) return TakeSnapshot(record);
   if (record.type() == kMetadataType || record.type() == kCrcType) return absl::OkStatus();
   if (record.type() != kStateType) return absl::DataLossError(absl::StrCat("unknown record type ", record.type()));
-  proto::EtcdHardState state;
+  runtime::proto::EtcdHardState state;
   if (!state.ParseFromString(record.data())) return absl::DataLossError("the hard state cannot be parsed");
   commit_index_ = std::max(commit_index_, state.commit());
   return absl::OkStatus();
 }
 
-absl::Status EtcdLog::TakeSnapshot(const proto::EtcdLogRecord& record) {
-  proto::EtcdSnapshotMarker snapshot;
+absl::Status EtcdLog::TakeSnapshot(const runtime::proto::EtcdLogRecord& record) {
+  runtime::proto::EtcdSnapshotMarker snapshot;
   if (!snapshot.ParseFromString(record.data())) return absl::DataLossError("the snapshot marker cannot be parsed");
   highest_index_ = std::max(highest_index_, snapshot.index());
   if (snapshot.index() <= after_) {
@@ -121,8 +121,8 @@ absl::Status EtcdLog::TakeSnapshot(const proto::EtcdLogRecord& record) {
       after_, ". Start etcd on this directory once so that it finishes, or import another member"));
 }
 
-absl::Status EtcdLog::TakeEntry(const proto::EtcdLogRecord& record) {
-  proto::EtcdEntry entry;
+absl::Status EtcdLog::TakeEntry(const runtime::proto::EtcdLogRecord& record) {
+  runtime::proto::EtcdEntry entry;
   if (!entry.ParseFromString(record.data())) return absl::DataLossError("the entry cannot be parsed");
   highest_index_ = std::max(highest_index_, entry.index());
   if (entry.index() <= after_) {
@@ -141,4 +141,4 @@ absl::Status EtcdLog::TakeEntry(const proto::EtcdLogRecord& record) {
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

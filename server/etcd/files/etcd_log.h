@@ -20,7 +20,7 @@
 #include "absl/status/status.h"
 #include "server/etcd/files/etcd_files.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class EtcdLog {
  public:
@@ -35,24 +35,24 @@ class EtcdLog {
   absl::Status Take(std::string_view name, std::string_view bytes, bool is_last);
   // Returns the entries with an index above `after` that were in the member's Raft log at the end of the last file
   // read.
-  const std::vector<proto::EtcdEntry>& entries() const { return entries_; }
+  const std::vector<runtime::proto::EtcdEntry>& entries() const { return entries_; }
   // Returns the highest commit index that the files read so far record.
   uint64_t commit_index() const { return commit_index_; }
   // Returns the highest index of any entry or snapshot in those files.
   uint64_t highest_index() const { return highest_index_; }
 
  private:
-  absl::Status TakeRecord(const proto::EtcdLogRecord& record);
-  absl::Status TakeEntry(const proto::EtcdLogRecord& record);
-  absl::Status TakeSnapshot(const proto::EtcdLogRecord& record);
+  absl::Status TakeRecord(const runtime::proto::EtcdLogRecord& record);
+  absl::Status TakeEntry(const runtime::proto::EtcdLogRecord& record);
+  absl::Status TakeSnapshot(const runtime::proto::EtcdLogRecord& record);
 
   const uint64_t after_;
   uint64_t commit_index_ = after_;
   uint64_t highest_index_ = 0;
-  std::vector<proto::EtcdEntry> entries_;
+  std::vector<runtime::proto::EtcdEntry> entries_;
   uint32_t crc_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_FILES_ETCD_LOG_H_

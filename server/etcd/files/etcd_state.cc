@@ -14,7 +14,7 @@
 #include "server/etcd/files/etcd_files.pb.h"
 #include "server/etcd/files/etcd_form.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::VersionView;
@@ -103,7 +103,7 @@ absl::Status EtcdState::ReadMeta() {
 
 absl::Status EtcdState::ReadLeases() {
   return ForEach(*file_, etcd::kLeases, [this](std::string_view, std::string_view value) {
-    proto::EtcdLease lease;
+    runtime::proto::EtcdLease lease;
     const bool is_one =
         Parse(value, lease) && lease.id() != 0 && lease.ttl_seconds() >= 0 && lease.ttl_seconds() <= kvsm::kLeaseTtlMax;
     if (!is_one) return false;
@@ -267,4 +267,4 @@ absl::StatusOr<std::string> EtcdState::Read(size_t bytes_wanted) {
   return image;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

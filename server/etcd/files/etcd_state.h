@@ -31,9 +31,9 @@
 #include "server/etcd/files/bbolt_reader.h"
 #include "server/etcd/restore/latest_versions.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class EtcdState final : public SnapshotSource {
+class EtcdState final : public runtime::SnapshotSource {
  public:
   // Opens a database in memory. `database` is the whole file, without a trailing digest. Errors: DataLoss, with the
   // location of the damage.
@@ -82,6 +82,6 @@ class EtcdState final : public SnapshotSource {
   std::optional<BboltReader::Cursor> changes_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_FILES_ETCD_STATE_H_

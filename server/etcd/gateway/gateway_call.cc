@@ -6,7 +6,7 @@
 #include "server/http/grpc_format.h"
 #include "server/rpc/congestion.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // A call writes about this many bytes at a time, and only while fewer than this many are waiting in the HttpReply.
@@ -31,15 +31,15 @@ size_t SizeOf(const std::vector<std::string>& pieces) {
 
 }  // namespace
 
-GatewayCall::GatewayCall(Scheduler& scheduler, const RpcMethods& methods, const JsonGateway::Aside& aside,
+GatewayCall::GatewayCall(runtime::Scheduler& scheduler, const RpcMethods& methods, const JsonGateway::Aside& aside,
                          const google::protobuf::MethodDescriptor& method, std::shared_ptr<HttpReply> reply)
     : scheduler_(scheduler),
       methods_(methods),
       aside_(aside),
       method_(method),
       reply_(std::move(reply)),
-      input_(reply_->holder(), Account::kRequests),
-      output_(reply_->output_holder(), Account::kResponses, [this] { AdvanceSoon(); }) {
+      input_(reply_->holder(), runtime::Account::kRequests),
+      output_(reply_->output_holder(), runtime::Account::kResponses, [this] { AdvanceSoon(); }) {
   if (const auto holder = reply_->holder()) metadata_.connection = holder->number();
 }
 
@@ -278,4 +278,4 @@ void GatewayCall::Write(int http_status, std::string body, bool more, bool is_pa
                    .is_partial = is_partial});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

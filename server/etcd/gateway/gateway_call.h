@@ -22,12 +22,12 @@
 #include "server/http/call_meter.h"
 #include "server/http/send_queue.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class GatewayCall final : public RpcCall, public std::enable_shared_from_this<GatewayCall> {
  public:
   // `scheduler`, `methods`, `aside` and `method` must outlive the call.
-  GatewayCall(Scheduler& scheduler, const RpcMethods& methods, const JsonGateway::Aside& aside,
+  GatewayCall(runtime::Scheduler& scheduler, const RpcMethods& methods, const JsonGateway::Aside& aside,
               const google::protobuf::MethodDescriptor& method, std::shared_ptr<HttpReply> reply);
 
   // Starts the call. The HttpReply keeps this object alive until the whole response is sent or the client disconnects.
@@ -70,16 +70,16 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   bool has_response() const { return writer_.has_value() || !response_sizes_.empty(); }
   void UpdateCharge();
 
-  Scheduler& scheduler_;
+  runtime::Scheduler& scheduler_;
   const RpcMethods& methods_;
   const JsonGateway::Aside& aside_;
   const google::protobuf::MethodDescriptor& method_;
   const std::shared_ptr<HttpReply> reply_;
-  MemoryCharge input_;
-  mutable MemoryCharge output_;
+  runtime::MemoryCharge input_;
+  mutable runtime::MemoryCharge output_;
   RpcMetadata metadata_;
   CallMeter meter_;
-  Timer deadline_{scheduler_};
+  runtime::Timer deadline_{scheduler_};
   bool is_websocket_ = false;
 
   RequestBuffer requests_;
@@ -103,6 +103,6 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   bool is_closed_ = false;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_GATEWAY_GATEWAY_CALL_H_

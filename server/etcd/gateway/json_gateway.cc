@@ -8,12 +8,12 @@
 #include "server/etcd/gateway/gateway_call.h"
 #include "server/etcd/gateway/paths.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 bool JsonGateway::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
   const auto path = WithoutVersion(request.path);
   if (!path.has_value()) return false;
-  const google::protobuf::MethodDescriptor* method = WirePool().FindMethodByName(std::string(MethodAt(*path)));
+  const google::protobuf::MethodDescriptor* method = runtime::WirePool().FindMethodByName(std::string(MethodAt(*path)));
   const auto refuse = [&](HttpResponse response) {
     if (counted_ != nullptr) counted_->counters.CountResponse(response);
     reply->Respond(std::move(response));
@@ -25,4 +25,4 @@ bool JsonGateway::Serve(const HttpRequest& request, const std::shared_ptr<HttpRe
   return true;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

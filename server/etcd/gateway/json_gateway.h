@@ -16,7 +16,7 @@
 #include "server/http/http_pages.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct HttpService;
 
@@ -27,7 +27,7 @@ class JsonGateway {
 
   // Both outlive the calls. `aside` is for long messages, whose JSON takes long to read and to write; null: there is no
   // such place.
-  JsonGateway(Scheduler& scheduler, const RpcMethods& methods, Aside aside = nullptr)
+  JsonGateway(runtime::Scheduler& scheduler, const RpcMethods& methods, Aside aside = nullptr)
       : scheduler_(scheduler), methods_(methods), aside_(std::move(aside)) {}
 
   // From now on, calls are counted with the gRPC calls of `service`, which must outlive them.
@@ -38,12 +38,12 @@ class JsonGateway {
   bool Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
 
  private:
-  Scheduler& scheduler_;
+  runtime::Scheduler& scheduler_;
   const RpcMethods& methods_;
   const Aside aside_;
   HttpService* counted_ = nullptr;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_GATEWAY_JSON_GATEWAY_H_

@@ -11,7 +11,7 @@
 #include "nlohmann/json.hpp"
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // A client that takes what it is sent when the test says so.
@@ -92,7 +92,7 @@ class JsonGatewayTest : public testing::Test {
     clock.Advance(0);
   }
 
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   RpcMethods methods;
   JsonGateway gateway{clock, methods};
   etcdserverpb::RangeRequest range;
@@ -320,4 +320,4 @@ TEST_F(JsonGatewayTest, AClientThatLeavesEndsItsCall) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

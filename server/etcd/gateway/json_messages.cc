@@ -10,7 +10,7 @@
 #include "nlohmann/json.hpp"
 #include "server/etcd/gateway/json_reader.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using google::protobuf::Descriptor;
@@ -105,4 +105,4 @@ std::string StreamErrorJson(const RpcStatus& status) {
                       absl::string_view(http.text.data(), http.text.size()), R"("}})");
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // RequestBuffer keeps serialized requests in one buffer, because an HTTP body can hold millions of tiny ones.
 class RequestBuffer {
@@ -50,6 +50,6 @@ int HttpStatusOf(RpcCode code);
 std::string ErrorJson(const RpcStatus& status);
 std::string StreamErrorJson(const RpcStatus& status);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_GATEWAY_JSON_MESSAGES_H_

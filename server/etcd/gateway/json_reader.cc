@@ -16,7 +16,7 @@
 #include "kvsm/parse.h"
 #include "runtime/protos/descriptors.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using google::protobuf::util::TypeResolver;
@@ -48,7 +48,7 @@ class SerializedTxnResolver final : public TypeResolver {
 
  private:
   const std::unique_ptr<TypeResolver> inner_{
-      google::protobuf::util::NewTypeResolverForDescriptorPool("wire", &WirePool())};
+      google::protobuf::util::NewTypeResolverForDescriptorPool("wire", &runtime::WirePool())};
 };
 
 // Returns the position of the quote that ends the string at `begin`, or the size of `text`.
@@ -127,4 +127,4 @@ absl::StatusOr<std::string> MessageFromJson(const google::protobuf::Descriptor& 
   return depth <= kParserDepthMax ? Convert(type.full_name(), json) : ConvertDeep(type.full_name(), json);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

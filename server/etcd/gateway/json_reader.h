@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct ObjectExtent {
   size_t bytes = 0;
@@ -24,6 +24,6 @@ ObjectExtent MeasureObject(std::string_view text);
 // no message, which can take 50 times the size of its text. Errors: InvalidArgument.
 absl::StatusOr<std::string> MessageFromJson(const google::protobuf::Descriptor& type, std::string_view json);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_GATEWAY_JSON_READER_H_

@@ -11,7 +11,7 @@
 #include "core/check.h"
 #include "server/etcd/gateway/json_messages.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using google::protobuf::FieldDescriptor;
 
@@ -128,4 +128,4 @@ void JsonWriter::WriteBase64(std::string& text) {
   if (base64_bytes_ == 0) text += '"';
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

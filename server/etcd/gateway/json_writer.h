@@ -13,7 +13,7 @@
 
 #include "server/http/send_queue.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class JsonWriter {
  public:
@@ -51,6 +51,6 @@ class JsonWriter {
   std::string encoded_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_GATEWAY_JSON_WRITER_H_

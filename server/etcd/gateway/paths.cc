@@ -4,7 +4,7 @@
 #include <array>
 #include <iterator>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 struct Path {
@@ -89,4 +89,4 @@ std::string_view GatewayPathOf(std::string_view method) {
   return found == std::end(kPaths) ? "" : found->path;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

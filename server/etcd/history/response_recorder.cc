@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using traces::proto::RequestKind;
@@ -89,4 +89,4 @@ RpcMethods ResponseRecorder::Watch(const RpcMethods& methods) const {
   return watched;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

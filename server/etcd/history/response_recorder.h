@@ -18,14 +18,14 @@
 #include "server/rpc/rpc.h"
 #include "traces/trace.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ResponseRecorder {
  public:
   using Keep = std::function<void(const traces::proto::Told& summary)>;
 
   // `clock` must outlive this object, and this object must outlive the calls.
-  ResponseRecorder(const Clock& clock, std::string_view salt, Keep keep)
+  ResponseRecorder(const runtime::Clock& clock, std::string_view salt, Keep keep)
       : clock_(clock), hash_(salt), keep_(std::move(keep)) {}
 
   // Returns a copy of `methods` in which the key-value methods record their responses.
@@ -34,11 +34,11 @@ class ResponseRecorder {
  private:
   class Call;
 
-  const Clock& clock_;
+  const runtime::Clock& clock_;
   const SaltedHash hash_;
   const Keep keep_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_HISTORY_RESPONSE_RECORDER_H_

@@ -11,7 +11,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/parse.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::Compare;
@@ -253,4 +253,4 @@ bool ReadAnswer(traces::proto::RequestKind kind, std::string_view request, std::
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -10,7 +10,7 @@
 
 #include "traces/trace.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns the salt for hashing the keys and values in a cluster's recorded history of responses. `word` is the
 // value of --record-answers-salt.
@@ -36,6 +36,6 @@ class SaltedHash {
 bool ReadAnswer(traces::proto::RequestKind kind, std::string_view request, std::string_view response,
                 const SaltedHash& hash, traces::proto::Told& summary);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_HISTORY_RESPONSE_SUMMARY_H_

@@ -8,7 +8,7 @@
 
 #include "kvsm/api/kv.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using namespace etcdserverpb;  // NOLINT(google-build-using-namespace)
@@ -170,4 +170,4 @@ TEST(SaltedHashTest, TheHashDependsOnTheSalt) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -8,7 +8,7 @@
 #include "kvsm/image.h"
 #include "kvsm/varint.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::VersionView;
@@ -51,7 +51,7 @@ absl::Status LatestVersions::Add(const VersionView& version) {
 
 absl::Status LatestVersions::EndRun(bool spills) {
   if (spills && file_ == nullptr) {
-    auto file = options_.files->Open(options_.path, OpenMode::kCreate);
+    auto file = options_.files->Open(options_.path, runtime::OpenMode::kCreate);
     if (!file.ok()) return file.status();
     file_ = *std::move(file);
     if (absl::Status status = options_.files->Remove(options_.path); !status.ok()) return status;
@@ -137,4 +137,4 @@ absl::StatusOr<bool> LatestVersions::Next(VersionView& version) {
   return true;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

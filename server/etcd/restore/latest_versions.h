@@ -18,11 +18,11 @@
 #include "kvsm/engine.h"
 #include "runtime/files.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct SpillOptions {
   // If `files` is null, the sort writes no temporary file, and keeps all key versions in memory.
-  Files* files = nullptr;
+  runtime::Files* files = nullptr;
   // Names the spill file. The file is unlinked as soon as it is open, so several sorts may use the same name.
   std::string path;
   size_t buffer_bytes = 32 << 20;
@@ -59,7 +59,7 @@ class LatestVersions {
   const SpillOptions options_;
   std::string buffer_;
   std::vector<size_t> starts_;  // Holds the offset of each version in `buffer_`.
-  std::unique_ptr<File> file_;
+  std::unique_ptr<runtime::File> file_;
   uint64_t file_bytes_ = 0;
   std::deque<Run> runs_;
   bool is_merging_ = false;
@@ -67,6 +67,6 @@ class LatestVersions {
   Run* returned_ = nullptr;  // Points to the sorted run that supplied the last result of Next.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_RESTORE_LATEST_VERSIONS_H_

@@ -10,7 +10,7 @@
 #include "core/check.h"
 #include "nlohmann/json.hpp"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using Json = nlohmann::json;
@@ -19,7 +19,7 @@ constexpr int kFormat = 1;
 // A plan with `recovery_millis` has this format, because earlier releases would install it without a raise.
 constexpr int kFormatWithRaise = 2;
 
-std::string ChecksumLine(std::string_view text) { return absl::StrFormat("crc32c %08x\n", Crc32c(text)); }
+std::string ChecksumLine(std::string_view text) { return absl::StrFormat("crc32c %08x\n", runtime::Crc32c(text)); }
 
 }  // namespace
 
@@ -55,7 +55,7 @@ std::string EncodePlan(const RestorePlan& plan) {
                {"digest", plan.digest},
                {"revision", plan.revision},
                {"bump_revision", plan.bump_revision},
-               {"founding", ToText(plan.founding)}};
+               {"founding", runtime::ToText(plan.founding)}};
   if (plan.recovery_millis != 0) json["recovery_millis"] = plan.recovery_millis;
   const std::string text = json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
   return text + ChecksumLine(text);
@@ -79,7 +79,7 @@ absl::StatusOr<RestorePlan> DecodePlan(std::string_view text) {
     plan.revision = json.at("revision").get<int64_t>();
     plan.bump_revision = json.at("bump_revision").get<int64_t>();
     if (raises) plan.recovery_millis = json.at("recovery_millis").get<int64_t>();
-    auto founding = ParseFoundingRecord(json.at("founding").get<std::string>());
+    auto founding = runtime::ParseFoundingRecord(json.at("founding").get<std::string>());
     if (!founding.ok()) return absl::DataLossError(founding.status().message());
     plan.founding = *std::move(founding);
     const bool is_consistent = plan.self.number >= 1 && plan.self.number <= plan.members.size() &&
@@ -94,4 +94,4 @@ absl::StatusOr<RestorePlan> DecodePlan(std::string_view text) {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "core/types.h"
 #include "runtime/group/bootstrap/founding.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct RestoredMember {
   std::string name;
@@ -39,7 +39,7 @@ struct RestorePlan {
 
   // Holds the bootstrap state. Each restore gives the data directory a random id (its disk id), and the members
   // exchange these ids as they do when a new cluster bootstraps.
-  FoundingRecord founding;
+  runtime::FoundingRecord founding;
 
   friend bool operator==(const RestorePlan&, const RestorePlan&) = default;
 };
@@ -57,6 +57,6 @@ std::string EncodePlan(const RestorePlan& plan);
 // Errors: DataLoss if `text` is not a RestorePlan in a format version that this release knows.
 absl::StatusOr<RestorePlan> DecodePlan(std::string_view text);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_RESTORE_PLAN_H_

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/row_format.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 absl::StatusOr<int64_t> Raise::From(int64_t last, std::string_view name) const {
   // A clock that was never set still gives a large step, and one that is far ahead a number that is exact as a double.
@@ -86,4 +86,4 @@ absl::Status RaisedImage::OnZnodeRow(std::string_view name, std::string_view val
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -16,7 +16,7 @@
 #include "runtime/snapshot_store.h"
 #include "server/etcd/restore/latest_versions.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A Raise says where a revision or a zxid continues.
 struct Raise {
@@ -30,10 +30,10 @@ struct Raise {
   int64_t wall_millis = 0;  // Holds the time of the recovery.
 };
 
-class RaisedImage final : public SnapshotSource, private kvsm::ImageParser::Handler {
+class RaisedImage final : public runtime::SnapshotSource, private kvsm::ImageParser::Handler {
  public:
   // `source` must outlive this object.
-  RaisedImage(SnapshotSource& source, Raise raise, SpillOptions spill)
+  RaisedImage(runtime::SnapshotSource& source, Raise raise, SpillOptions spill)
       : source_(source), raise_(raise), latest_(std::move(spill)) {}
 
   // Errors: DataLoss if the source is not an image; those of the source, of Raise::From and of the disk.
@@ -52,7 +52,7 @@ class RaisedImage final : public SnapshotSource, private kvsm::ImageParser::Hand
   absl::Status ParsePiece(size_t bytes_wanted);
   absl::Status MergeKey();
 
-  SnapshotSource& source_;
+  runtime::SnapshotSource& source_;
   const Raise raise_;
   kvsm::ImageParser parser_{*this};
   LatestVersions latest_;
@@ -62,6 +62,6 @@ class RaisedImage final : public SnapshotSource, private kvsm::ImageParser::Hand
   std::string output_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_RESTORE_RAISED_IMAGE_H_

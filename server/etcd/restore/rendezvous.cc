@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Members connect under this fixed cluster id until they agree on the real one. So the handshake accepts even a member
@@ -28,7 +28,8 @@ std::string DescribeFlags(const RestorePlan& plan) {
 
 }  // namespace
 
-Rendezvous::Rendezvous(Scheduler& scheduler, Entropy& entropy, Network& network, RestorePlan plan, Options options)
+Rendezvous::Rendezvous(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network,
+                       RestorePlan plan, Options options)
     : scheduler_(scheduler),
       entropy_(entropy),
       network_(network),
@@ -38,11 +39,11 @@ Rendezvous::Rendezvous(Scheduler& scheduler, Entropy& entropy, Network& network,
       broadcast_timer_(scheduler),
       done_timer_(scheduler) {}
 
-std::unique_ptr<Peers> Rendezvous::MakePeers(uint64_t cluster, PeersObserver* observer) const {
-  PeersOptions options = options_.peers;
+std::unique_ptr<runtime::Peers> Rendezvous::MakePeers(uint64_t cluster, runtime::PeersObserver* observer) const {
+  runtime::PeersOptions options = options_.peers;
   options.cluster = cluster;
   options.self = plan_.self;
-  auto peers = std::make_unique<Peers>(scheduler_, entropy_, network_, options, observer);
+  auto peers = std::make_unique<runtime::Peers>(scheduler_, entropy_, network_, options, observer);
   for (const auto& [member, address] : options_.addresses) {
     if (member != plan_.self) peers->SetAddress(member, address);
   }
@@ -93,8 +94,8 @@ void Rendezvous::Receive(NodeId source, std::string_view bytes) {
           : absl::FailedPreconditionError(absl::StrCat("the restore plan of node ", ToString(source),
                                                        " cannot be read: ", std::string(other.status().message()),
                                                        ". Use the same version of lockstepd on all members"));
-  Founding next = founding_;
-  if (conflict.ok() && !Hear(next, source, other->founding).ok()) {
+  runtime::Founding next = founding_;
+  if (conflict.ok() && !runtime::Hear(next, source, other->founding).ok()) {
     conflict = absl::FailedPreconditionError(
         "a member was restored again after the members had begun to agree on a cluster id. Remove the data directories "
         "of all members and restore them again");
@@ -109,7 +110,7 @@ void Rendezvous::Receive(NodeId source, std::string_view bytes) {
   founding_.heard.erase(source);
 }
 
-int64_t Rendezvous::RecoveryMillisOf(const Founding& next, const RestorePlan& other) const {
+int64_t Rendezvous::RecoveryMillisOf(const runtime::Founding& next, const RestorePlan& other) const {
   if (!plan_.founding.disks.empty() || next.record.disks.empty()) return plan_.recovery_millis;
   if (!other.founding.disks.empty()) return other.recovery_millis;
   int64_t latest = plan_.recovery_millis;
@@ -117,14 +118,14 @@ int64_t Rendezvous::RecoveryMillisOf(const Founding& next, const RestorePlan& ot
   return latest;
 }
 
-void Rendezvous::OnConnected(NodeId, Channel) {
+void Rendezvous::OnConnected(NodeId, runtime::Channel) {
   if (has_ended_) return;
-  Founding next = founding_;
+  runtime::Founding next = founding_;
   next.record.formed = true;
   Adopt(std::move(next), plan_.recovery_millis);
 }
 
-void Rendezvous::Adopt(Founding next, int64_t recovery_millis) {
+void Rendezvous::Adopt(runtime::Founding next, int64_t recovery_millis) {
   absl::Status status;
   if (next.record != plan_.founding) {
     RestorePlan changed = plan_;
@@ -148,7 +149,7 @@ absl::Status Rendezvous::status() const {
   }
   std::string text = "a restored cluster forms once all its members have been restored and started. Waiting for";
   const char* separator = " ";
-  for (const NodeId member : Awaited(founding_)) {
+  for (const NodeId member : runtime::Awaited(founding_)) {
     absl::StrAppend(&text, std::exchange(separator, ", "), NameOf(member));
     const absl::Status trouble = peers_->trouble(member);
     if (!trouble.ok()) absl::StrAppend(&text, " (", std::string(trouble.message()), ")");
@@ -158,4 +159,4 @@ absl::Status Rendezvous::status() const {
                                 "--initial-cluster that lacks it");
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

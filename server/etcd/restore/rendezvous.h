@@ -27,13 +27,13 @@
 #include "runtime/peers/peers.h"
 #include "server/etcd/restore/plan.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class Rendezvous final : private PeersObserver {
+class Rendezvous final : private runtime::PeersObserver {
  public:
   struct Options {
     // Configures the peer connections. Rendezvous overwrites the fields `cluster` and `self`.
-    PeersOptions peers;
+    runtime::PeersOptions peers;
     // Maps each member to its "host:port".
     std::map<NodeId, std::string> addresses;
     // Called to store the RestorePlan durably whenever it has changed.
@@ -43,7 +43,8 @@ class Rendezvous final : private PeersObserver {
   };
 
   // The references must outlive this object. Requires: `plan.founding.formed` is false.
-  Rendezvous(Scheduler& scheduler, Entropy& entropy, Network& network, RestorePlan plan, Options options);
+  Rendezvous(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network, RestorePlan plan,
+             Options options);
 
   // Listens and starts to contact the other members. Errors: any error from listening at this member's address.
   absl::Status Start();
@@ -57,35 +58,35 @@ class Rendezvous final : private PeersObserver {
  private:
   // Called when a peer has accepted a connection under the newly agreed cluster id, which proves that the peer has
   // finished the agreement.
-  void OnConnected(NodeId peer, Channel channel) override;
-  std::unique_ptr<Peers> MakePeers(uint64_t cluster, PeersObserver* observer) const;
+  void OnConnected(NodeId peer, runtime::Channel channel) override;
+  std::unique_ptr<runtime::Peers> MakePeers(uint64_t cluster, runtime::PeersObserver* observer) const;
   void Broadcast();
   void Receive(NodeId source, std::string_view bytes);
   // Returns FailedPrecondition if this member's RestorePlan and a peer's (`other`) differ so that the two members
   // cannot form one cluster.
   absl::Status Compare(const RestorePlan& other) const;
   // Saves the bootstrap state `next` durably, and then makes it the current state.
-  void Adopt(Founding next, int64_t recovery_millis);
+  void Adopt(runtime::Founding next, int64_t recovery_millis);
   // Returns the time that belongs to the disk ids of `next`, which has just heard `other`.
-  int64_t RecoveryMillisOf(const Founding& next, const RestorePlan& other) const;
+  int64_t RecoveryMillisOf(const runtime::Founding& next, const RestorePlan& other) const;
   const std::string& NameOf(NodeId member) const { return plan_.members[member.number - 1].name; }
 
-  Scheduler& scheduler_;
-  Entropy& entropy_;
-  Network& network_;
+  runtime::Scheduler& scheduler_;
+  runtime::Entropy& entropy_;
+  runtime::Network& network_;
   const Options options_;
   RestorePlan plan_;
-  Founding founding_;
+  runtime::Founding founding_;
   std::map<NodeId, absl::Status> conflicts_;
   std::map<NodeId, int64_t> heard_millis_;  // Holds the times of the restores in `founding_.heard`.
   bool has_ended_ = false;
-  std::unique_ptr<Peers> peers_;
+  std::unique_ptr<runtime::Peers> peers_;
   // Dials peers under the new cluster id, to detect those that have finished. It does not listen.
-  std::unique_ptr<Peers> probe_;
-  Timer broadcast_timer_;
-  Timer done_timer_;
+  std::unique_ptr<runtime::Peers> probe_;
+  runtime::Timer broadcast_timer_;
+  runtime::Timer done_timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_RESTORE_RENDEZVOUS_H_

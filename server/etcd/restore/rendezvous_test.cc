@@ -13,7 +13,7 @@
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_network.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr uint32_t kMembers = 3;
@@ -22,7 +22,7 @@ std::string AddressOf(uint32_t number) { return "m" + std::to_string(number) + "
 
 // World simulates three restored members on a network with random delays. Once a member has agreed on the cluster id,
 // it listens under that id, as a running server would.
-class World final : private LinkFaults {
+class World final : private runtime::LinkFaults {
  public:
   explicit World(uint64_t seed) : entropy(seed) {}
 
@@ -35,7 +35,7 @@ class World final : private LinkFaults {
       plan.members.push_back({"m" + std::to_string(n), {"http://" + AddressOf(n)}});
       founders.voters.insert({n, 0});
     }
-    plan.founding = FirstRecord(plan.self, entropy.Draw(), founders);
+    plan.founding = runtime::FirstRecord(plan.self, entropy.Draw(), founders);
     Stop(number);
     stored_[number] = EncodePlan(plan);
   }
@@ -43,12 +43,12 @@ class World final : private LinkFaults {
   void Start(uint32_t number) {
     Stop(number);
     Process& process = processes_[number];
-    process.host = std::make_unique<MemoryHost>(network_, clock, "m" + std::to_string(number));
+    process.host = std::make_unique<runtime::MemoryHost>(network_, clock, "m" + std::to_string(number));
     const RestorePlan plan = DecodePlan(stored_[number]).value();
     if (plan.founding.formed) {
-      const PeersOptions options{
+      const runtime::PeersOptions options{
           .cluster = RestoredClusterId(plan), .self = plan.self, .listen_address = AddressOf(number)};
-      process.node = std::make_unique<Peers>(clock, entropy, *process.host, options, nullptr);
+      process.node = std::make_unique<runtime::Peers>(clock, entropy, *process.host, options, nullptr);
       ASSERT_TRUE(process.node->Listen().ok());
       return;
     }
@@ -92,23 +92,23 @@ class World final : private LinkFaults {
     return ClusterOf(1) == ClusterOf(2) && ClusterOf(2) == ClusterOf(3) ? ClusterOf(1) : 0;
   }
 
-  MemoryClock clock;
-  MemoryEntropy entropy;
+  runtime::MemoryClock clock;
+  runtime::MemoryEntropy entropy;
   bool raises = true;
   std::array<int64_t, kMembers + 1> restored_millis{};
 
  private:
   struct Process {
-    std::unique_ptr<MemoryHost> host;
+    std::unique_ptr<runtime::MemoryHost> host;
     std::unique_ptr<Rendezvous> rendezvous;
-    std::unique_ptr<Peers> node;
+    std::unique_ptr<runtime::Peers> node;
   };
 
   std::optional<int64_t> DelayMicros(const std::string&, const std::string&) override {
     return static_cast<int64_t>(entropy.Draw() % 30'000);
   }
 
-  MemoryNetwork network_{*this};
+  runtime::MemoryNetwork network_{*this};
   std::array<std::string, kMembers + 1> stored_;
   std::array<Process, kMembers + 1> processes_;
 };
@@ -190,4 +190,4 @@ TEST(RendezvousTest, DifferentDataOrFlagsAreRefusedUntilTheyAreCorrected) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

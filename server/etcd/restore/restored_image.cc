@@ -8,10 +8,10 @@
 #include "kvsm/znodes/row_format.h"
 #include "server/common/sha256.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
-bool KeepsSessions(const SnapshotSource& backup) {
+bool KeepsSessions(const runtime::SnapshotSource& backup) {
   const auto* const foreign = dynamic_cast<const ForeignImage*>(&backup);
   return foreign != nullptr && foreign->keeps_sessions();
 }
@@ -102,4 +102,4 @@ absl::Status RestoredImage::OnVersion(const kvsm::VersionView& version, bool is_
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -21,10 +21,10 @@
 #include "runtime/snapshot_store.h"
 #include "server/etcd/restore/plan.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A ForeignImage is a state that was converted from the files of another system.
-class ForeignImage : public SnapshotSource {
+class ForeignImage : public runtime::SnapshotSource {
  public:
   // Returns true if the state has every write of a stopped server, so that its revision and its zxid may continue.
   virtual bool is_complete() const = 0;
@@ -32,10 +32,10 @@ class ForeignImage : public SnapshotSource {
   virtual bool keeps_sessions() const { return is_complete(); }
 };
 
-class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Handler {
+class RestoredImage final : public runtime::SnapshotSource, private kvsm::ImageParser::Handler {
  public:
   // `backup` must outlive this object.
-  RestoredImage(SnapshotSource& backup, std::vector<RestoredMember> members)
+  RestoredImage(runtime::SnapshotSource& backup, std::vector<RestoredMember> members)
       : backup_(backup), members_(std::move(members)) {}
 
   // Returns the next bytes of the new snapshot. Errors: DataLoss if the backup is not a valid snapshot; any disk error.
@@ -51,7 +51,7 @@ class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Ha
   absl::Status OnVersion(const kvsm::VersionView& version, bool is_base) override;
   absl::Status ParsePiece(size_t bytes_wanted);
 
-  SnapshotSource& backup_;
+  runtime::SnapshotSource& backup_;
   const std::vector<RestoredMember> members_;
   kvsm::ImageParser parser_{*this};
   kvsm::Work work_;
@@ -62,6 +62,6 @@ class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Ha
   std::string output_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_RESTORE_RESTORED_IMAGE_H_

@@ -15,7 +15,7 @@
 #include "server/etcd/restore/raised_image.h"
 #include "server/etcd/restore/restored_image.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr const char* kNodeDirectory = "member";
@@ -28,9 +28,9 @@ constexpr uint64_t kSegmentBytes = 64 << 10;
 constexpr LogPosition kSnapshotPosition{1, 1};
 
 // Forwards the data of another SnapshotSource, and also passes each chunk to a callback.
-class TappedSource final : public SnapshotSource {
+class TappedSource final : public runtime::SnapshotSource {
  public:
-  TappedSource(SnapshotSource& source, std::function<void(std::string_view)> tap)
+  TappedSource(runtime::SnapshotSource& source, std::function<void(std::string_view)> tap)
       : source_(source), tap_(std::move(tap)) {}
 
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override {
@@ -40,12 +40,12 @@ class TappedSource final : public SnapshotSource {
   }
 
  private:
-  SnapshotSource& source_;
+  runtime::SnapshotSource& source_;
   const std::function<void(std::string_view)> tap_;
 };
 
 // Durably removes the files of `directory`, if it exists.
-absl::Status RemoveFilesIn(Files& files, const std::string& directory) {
+absl::Status RemoveFilesIn(runtime::Files& files, const std::string& directory) {
   const auto names = files.List(directory);
   if (!names.ok()) return absl::IsNotFound(names.status()) ? absl::OkStatus() : names.status();
   for (const std::string& name : *names) {
@@ -56,16 +56,17 @@ absl::Status RemoveFilesIn(Files& files, const std::string& directory) {
 
 // The cluster id is not known yet when the snapshot is written to the staging directory. The snapshot's cluster field
 // holds the random id of this restore instead (`founding.disk`), so it can be opened only with its own RestorePlan.
-absl::StatusOr<std::unique_ptr<FileSnapshotStore>> OpenStaged(OfflineFiles& files, const RestorePlan& plan) {
-  return FileSnapshotStore::Open(files, {.directory = kRestoreDirectory, .cluster = plan.founding.disk});
+absl::StatusOr<std::unique_ptr<runtime::FileSnapshotStore>> OpenStaged(runtime::OfflineFiles& files,
+                                                                       const RestorePlan& plan) {
+  return runtime::FileSnapshotStore::Open(files, {.directory = kRestoreDirectory, .cluster = plan.founding.disk});
 }
 
 ConfigurationEntry ConfigurationOf(const RestorePlan& plan) {
   return {kSnapshotPosition.index, plan.founding.founders};
 }
 
-absl::Status WriteSnapshot(OfflineFiles& files, SnapshotStore& store, const RestorePlan& plan, SnapshotSource& source,
-                           std::function<void(std::string_view)> tap) {
+absl::Status WriteSnapshot(runtime::OfflineFiles& files, runtime::SnapshotStore& store, const RestorePlan& plan,
+                           runtime::SnapshotSource& source, std::function<void(std::string_view)> tap) {
   absl::Status result = absl::InternalError("the snapshot store did not finish");
   store.Take(kSnapshotPosition, ConfigurationOf(plan), std::make_unique<TappedSource>(source, std::move(tap)),
              [&result](const absl::StatusOr<Snapshot>& taken) { result = taken.status(); });
@@ -75,8 +76,8 @@ absl::Status WriteSnapshot(OfflineFiles& files, SnapshotStore& store, const Rest
 
 }  // namespace
 
-absl::Status BeginRestore(Files& files) {
-  const auto state = files.Open(kRestoreStateFile, OpenMode::kCreate);
+absl::Status BeginRestore(runtime::Files& files) {
+  const auto state = files.Open(kRestoreStateFile, runtime::OpenMode::kCreate);
   if (!state.ok()) return state.status();
   absl::Status status = (*state)->Sync();
   if (status.ok()) status = files.SyncDirectory("");
@@ -84,22 +85,23 @@ absl::Status BeginRestore(Files& files) {
   return status.ok() ? files.MakeDirectory(kRestoreDirectory) : status;
 }
 
-SpillOptions SpillToRestoreDirectory(Files& files) {
+SpillOptions SpillToRestoreDirectory(runtime::Files& files) {
   return {.files = &files, .path = absl::StrCat(kRestoreDirectory, "/sort")};
 }
 
-absl::StatusOr<RestorePlan> StageRestore(Files& files, Entropy& entropy, SnapshotSource& backup, RestorePlan plan,
+absl::StatusOr<RestorePlan> StageRestore(runtime::Files& files, runtime::Entropy& entropy,
+                                         runtime::SnapshotSource& backup, RestorePlan plan,
                                          const BytesWritten& progress) {
   Configuration founders;
   for (uint32_t number = 1; number <= plan.members.size(); ++number) founders.voters.insert({number, 0});
-  plan.founding = FirstRecord(plan.self, std::max<DiskId>(1, entropy.Draw()), founders);
+  plan.founding = runtime::FirstRecord(plan.self, std::max<runtime::DiskId>(1, entropy.Draw()), founders);
 
-  OfflineFiles offline(files, "");
+  runtime::OfflineFiles offline(files, "");
   const auto staged = OpenStaged(offline, plan);
   if (!staged.ok()) return staged.status();
   RestoredImage restored(backup, plan.members);
   RaisedImage bumped(restored, {.bump = plan.bump_revision}, SpillToRestoreDirectory(files));
-  SnapshotSource& image = plan.bump_revision > 0 ? static_cast<SnapshotSource&>(bumped) : restored;
+  runtime::SnapshotSource& image = plan.bump_revision > 0 ? static_cast<runtime::SnapshotSource&>(bumped) : restored;
   Sha256 digest;
   uint64_t bytes = 0;
   absl::Status status = WriteSnapshot(offline, **staged, plan, image, [&](std::string_view piece) {
@@ -113,8 +115,8 @@ absl::StatusOr<RestorePlan> StageRestore(Files& files, Entropy& entropy, Snapsho
   return plan;
 }
 
-absl::StatusOr<RestorePlan> ReadPlan(Files& files) {
-  const auto text = ReadWholeFile(files, kRestoreStateFile, kPlanBytesMax);
+absl::StatusOr<RestorePlan> ReadPlan(runtime::Files& files) {
+  const auto text = runtime::ReadWholeFile(files, kRestoreStateFile, kPlanBytesMax);
   if (!text.ok()) return text.status();
   if (text->empty()) return absl::AbortedError("a restore into this directory did not finish");
   auto plan = DecodePlan(*text);
@@ -127,20 +129,21 @@ absl::StatusOr<RestorePlan> ReadPlan(Files& files) {
   return plan;
 }
 
-absl::Status SavePlan(Files& files, const RestorePlan& plan) {
-  return ReplaceFile(files, "", kRestoreStateFile, EncodePlan(plan));
+absl::Status SavePlan(runtime::Files& files, const RestorePlan& plan) {
+  return runtime::ReplaceFile(files, "", kRestoreStateFile, EncodePlan(plan));
 }
 
-absl::Status RemoveInstalledFiles(Files& files) {
+absl::Status RemoveInstalledFiles(runtime::Files& files) {
   for (const char* below : {"", "/log", "/snapshots"}) {
     if (absl::Status status = RemoveFilesIn(files, absl::StrCat(kNodeDirectory, below)); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
 
-absl::Status InstallRestore(Files& files, Entropy& entropy, const RestorePlan& plan, const BytesWritten& progress) {
+absl::Status InstallRestore(runtime::Files& files, runtime::Entropy& entropy, const RestorePlan& plan,
+                            const BytesWritten& progress) {
   LOCKSTEP_CHECK(plan.founding.formed);
-  OfflineFiles root(files, "");
+  runtime::OfflineFiles root(files, "");
   const auto staged = OpenStaged(root, plan);
   if (!staged.ok()) return staged.status();
   if (!(*staged)->current().has_value()) {
@@ -151,9 +154,9 @@ absl::Status InstallRestore(Files& files, Entropy& entropy, const RestorePlan& p
 
   if (absl::Status status = RemoveInstalledFiles(files); !status.ok()) return status;
   if (absl::Status status = files.MakeDirectory(kNodeDirectory); !status.ok()) return status;
-  OfflineFiles node(files, kNodeDirectory);
-  const LogIdentity identity{RestoredClusterId(plan), 0, plan.self};
-  const auto data = OpenDataDirectory(
+  runtime::OfflineFiles node(files, kNodeDirectory);
+  const runtime::LogIdentity identity{RestoredClusterId(plan), 0, plan.self};
+  const auto data = runtime::OpenDataDirectory(
       node, entropy, {.identity = identity, .segment_bytes = kSegmentBytes, .founding = plan.founding.founders});
   if (!data.ok()) return data.status();
   RaisedImage raised(**source, {.wall_millis = plan.recovery_millis}, {.files = &node, .path = "sort"});
@@ -171,14 +174,14 @@ absl::Status InstallRestore(Files& files, Entropy& entropy, const RestorePlan& p
   status.Update(node.background_error());
   if (!status.ok()) return status;
   data->log->Rest();
-  return SaveFounding(node, identity, plan.founding);
+  return runtime::SaveFounding(node, identity, plan.founding);
 }
 
-absl::Status EndRestore(Files& files) {
+absl::Status EndRestore(runtime::Files& files) {
   absl::Status status = RemoveFilesIn(files, kRestoreDirectory);
   if (!status.ok()) return status;
   status = files.Remove(kRestoreStateFile);
   return status.ok() || absl::IsNotFound(status) ? files.SyncDirectory("") : status;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -28,7 +28,7 @@
 #include "server/etcd/restore/latest_versions.h"
 #include "server/etcd/restore/plan.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // This file exists from BeginRestore to EndRestore. No node may run on the directory meanwhile.
 inline constexpr const char* kRestoreStateFile = "restore.state";
@@ -39,35 +39,37 @@ inline constexpr const char* kRestoreDirectory = "restore.staging";
 using BytesWritten = std::function<void(uint64_t bytes)>;
 
 // Marks the data directory as being restored, and deletes what an earlier attempt left in the staging directory.
-absl::Status BeginRestore(Files& files);
+absl::Status BeginRestore(runtime::Files& files);
 
 // Returns options that make an external sort write its temporary file to kRestoreDirectory.
-SpillOptions SpillToRestoreDirectory(Files& files);
+SpillOptions SpillToRestoreDirectory(runtime::Files& files);
 
 // Writes the state in `backup` as a snapshot to the staging directory, then saves `plan` durably and returns it. The
 // caller sets `members`, `token`, `self`, `bump_revision` and `recovery_millis` of `plan`.
 // Errors: any error of RestoredImage, RaisedImage or the disk.
-absl::StatusOr<RestorePlan> StageRestore(Files& files, Entropy& entropy, SnapshotSource& backup, RestorePlan plan,
+absl::StatusOr<RestorePlan> StageRestore(runtime::Files& files, runtime::Entropy& entropy,
+                                         runtime::SnapshotSource& backup, RestorePlan plan,
                                          const BytesWritten& progress);
 
 // Returns the RestorePlan that StageRestore or SavePlan has saved. Errors: NotFound if no restore is in progress;
 // Aborted if a restore began but never saved its plan; DataLoss if the file is damaged; any disk error.
-absl::StatusOr<RestorePlan> ReadPlan(Files& files);
+absl::StatusOr<RestorePlan> ReadPlan(runtime::Files& files);
 // Replaces the saved RestorePlan atomically and durably.
-absl::Status SavePlan(Files& files, const RestorePlan& plan);
+absl::Status SavePlan(runtime::Files& files, const RestorePlan& plan);
 
 // Removes the files in `member/`, which the caller knows to be those of an earlier InstallRestore.
-absl::Status RemoveInstalledFiles(Files& files);
+absl::Status RemoveInstalledFiles(runtime::Files& files);
 
 // Replaces the files in `member/` with those of the restored node: its identity, the snapshot, and a log that starts
 // after the snapshot. It raises the revision if `plan.recovery_millis` is set. It may be repeated until EndRestore.
 // Requires: `plan.founding.formed`.
 // Errors: DataLoss if the staged snapshot is missing or damaged; any disk error.
-absl::Status InstallRestore(Files& files, Entropy& entropy, const RestorePlan& plan, const BytesWritten& progress);
+absl::Status InstallRestore(runtime::Files& files, runtime::Entropy& entropy, const RestorePlan& plan,
+                            const BytesWritten& progress);
 
 // Removes the snapshot in the staging directory, and then kRestoreStateFile. It is safe to call more than once.
-absl::Status EndRestore(Files& files);
+absl::Status EndRestore(runtime::Files& files);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_RESTORE_STAGING_H_

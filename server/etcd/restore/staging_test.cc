@@ -21,14 +21,14 @@
 #include "server/etcd/restore/raised_image.h"
 #include "server/etcd/restore/restored_image.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kNowMillis = 1'800'000'000'000;
 const std::vector<RestoredMember> kOneMember = {{"m1", {"http://one:2380"}}};
 
 // DieAt simulates a crash: the first `operation` writes, syncs and directory changes succeed, and all later ones fail.
-class DieAt final : public DiskFaults {
+class DieAt final : public runtime::DiskFaults {
  public:
   explicit DieAt(int operation) : left_(operation) {}
   absl::Status OnWrite(const std::string&, uint64_t, size_t) override { return Next(); }
@@ -80,50 +80,50 @@ std::map<std::string, std::string> KeysAt(const kvsm::Machine& machine, int64_t 
 class StagingTest : public testing::Test {
  protected:
   absl::StatusOr<std::string> Rewrite(const std::string& image, Raise raise) {
-    MemoryDisk scratch;
-    MemoryFiles files(scratch, clock, no_faults);
-    TextSource source(image);
+    runtime::MemoryDisk scratch;
+    runtime::MemoryFiles files(scratch, clock, no_faults);
+    runtime::TextSource source(image);
     RestoredImage restored(source, kOneMember);
     RaisedImage raised(restored, raise, {.files = &files, .path = "sort", .buffer_bytes = 200});
-    return raise.bump > 0 || raise.wall_millis > 0 ? ReadToEnd(raised) : ReadToEnd(restored);
+    return raise.bump > 0 || raise.wall_millis > 0 ? runtime::ReadToEnd(raised) : runtime::ReadToEnd(restored);
   }
 
   // Runs the steps of `lockstepd restore` for a single member, except EndRestore.
-  absl::Status Restore(Files& files, const std::string& image) {
+  absl::Status Restore(runtime::Files& files, const std::string& image) {
     if (absl::Status status = BeginRestore(files); !status.ok()) return status;
-    TextSource source(image);
+    runtime::TextSource source(image);
     const auto plan =
         StageRestore(files, entropy, source, {.members = kOneMember, .self = {1, 0}, .recovery_millis = kNowMillis},
                      [](uint64_t) {});
     return plan.ok() ? Install(files, *plan) : plan.status();
   }
-  absl::Status Install(Files& files, const RestorePlan& plan) {
+  absl::Status Install(runtime::Files& files, const RestorePlan& plan) {
     absl::Status status = InstallRestore(files, entropy, plan, [](uint64_t) {});
     // This file stands in for member.json, which lockstepd writes at this point.
-    return status.ok() ? ReplaceFile(files, "", "cluster", std::to_string(RestoredClusterId(plan))) : status;
+    return status.ok() ? runtime::ReplaceFile(files, "", "cluster", std::to_string(RestoredClusterId(plan))) : status;
   }
 
   // Returns the snapshot that a node would start from.
-  absl::StatusOr<std::string> InstalledImage(Files& files) {
-    const auto cluster = ReadWholeFile(files, "cluster", 100);
+  absl::StatusOr<std::string> InstalledImage(runtime::Files& files) {
+    const auto cluster = runtime::ReadWholeFile(files, "cluster", 100);
     if (!cluster.ok()) return cluster.status();
-    OfflineFiles node(files, "member");
-    const auto data = OpenDataDirectory(node, entropy, {.identity = {std::stoull(*cluster), 0, {1, 0}}});
+    runtime::OfflineFiles node(files, "member");
+    const auto data = runtime::OpenDataDirectory(node, entropy, {.identity = {std::stoull(*cluster), 0, {1, 0}}});
     if (!data.ok()) return data.status();
     EXPECT_TRUE(data->founding.formed);
     EXPECT_EQ(data->stored.log.first_index(), 2u) << "a member that joins must receive the snapshot";
     EXPECT_EQ(data->stored.term, 1u);
     const auto source = data->snapshots->OpenCurrent();
-    return source.ok() ? ReadToEnd(**source) : source.status();
+    return source.ok() ? runtime::ReadToEnd(**source) : source.status();
   }
 
-  MemoryClock clock;
-  DiskFaults no_faults;
-  MemoryEntropy entropy{1};
+  runtime::MemoryClock clock;
+  runtime::DiskFaults no_faults;
+  runtime::MemoryEntropy entropy{1};
 };
 
 TEST_F(StagingTest, EveryFailedSyncFailsTheRestore) {
-  struct FailOneSync final : DiskFaults {
+  struct FailOneSync final : runtime::DiskFaults {
     absl::Status OnSync(const std::string& path) override {
       if (left-- != 0) return absl::OkStatus();
       failed = path;
@@ -134,10 +134,10 @@ TEST_F(StagingTest, EveryFailedSyncFailsTheRestore) {
   };
   const std::string image = ImageOf(RandomMachine(1));
   for (int sync = 0;; ++sync) {
-    MemoryDisk disk;
+    runtime::MemoryDisk disk;
     FailOneSync faults;
     faults.left = sync;
-    MemoryFiles files(disk, clock, faults);
+    runtime::MemoryFiles files(disk, clock, faults);
     const absl::Status status = Restore(files, image);
     EXPECT_EQ(status.ok(), !faults.failed.has_value()) << sync << ": " << faults.failed.value_or("");
     if (!faults.failed.has_value()) break;
@@ -146,8 +146,8 @@ TEST_F(StagingTest, EveryFailedSyncFailsTheRestore) {
 
 TEST_F(StagingTest, TheSortYieldsTheNewestVersionOfEachKey) {
   for (const size_t buffer_bytes : {0, 1000, 200'000, 32 << 20}) {
-    MemoryDisk disk;
-    MemoryFiles files(disk, clock, no_faults);
+    runtime::MemoryDisk disk;
+    runtime::MemoryFiles files(disk, clock, no_faults);
     LatestVersions latest({.files = &files, .path = "sort", .buffer_bytes = buffer_bytes});
     std::map<std::string, std::pair<int64_t, std::string>> expected;
     for (int64_t i = 1; i <= 1500; ++i) {
@@ -247,16 +247,16 @@ TEST_F(StagingTest, ATruncatedImageAndAnOverflowingBumpAreRefused) {
 }
 
 TEST_F(StagingTest, AnIoErrorDoesNotPassForADamagedPlan) {
-  struct FailingSyncs final : DiskFaults {
+  struct FailingSyncs final : runtime::DiskFaults {
     absl::Status OnSync(const std::string&) override { return absl::UnknownError("Input/output error"); }
     absl::Status OnNames(const std::string& path) override { return OnSync(path); }
   } faults;
-  MemoryDisk disk;
+  runtime::MemoryDisk disk;
   {
-    MemoryFiles files(disk, clock, no_faults);
+    runtime::MemoryFiles files(disk, clock, no_faults);
     ASSERT_EQ(Restore(files, ImageOf(RandomMachine(2))), absl::OkStatus());
   }
-  MemoryFiles files(disk, clock, faults);
+  runtime::MemoryFiles files(disk, clock, faults);
   EXPECT_EQ(ReadPlan(files).status(), absl::UnknownError("Input/output error"));
 }
 
@@ -269,14 +269,14 @@ TEST_F(StagingTest, ACrashAtAnyPointLeavesNothingOrARefusalOrEverything) {
     // variants 2 and 3 lose a random subset of them.
     for (int variant = 0; variant < 4; ++variant) {
       SCOPED_TRACE(testing::Message() << "operation " << operation << ", variant " << variant);
-      MemoryDisk disk;
+      runtime::MemoryDisk disk;
       DieAt faults(operation);
       {
-        MemoryFiles files(disk, clock, faults);
+        runtime::MemoryFiles files(disk, clock, faults);
         if (Restore(files, image).ok()) EndRestore(files).IgnoreError();
       }
       if (variant > 0) disk.Crash([&] { return variant > 1 && entropy.Draw() % 2 == 0; });
-      MemoryFiles files(disk, clock, no_faults);
+      runtime::MemoryFiles files(disk, clock, no_faults);
       const auto plan = ReadPlan(files);
       if (plan.ok()) {
         ++outcomes["finished by the start"];
@@ -304,8 +304,8 @@ TEST_F(StagingTest, ACrashAtAnyPointLeavesNothingOrARefusalOrEverything) {
 }
 
 TEST_F(StagingTest, DamageToThePlanOrTheStagedSnapshotIsDetected) {
-  MemoryDisk disk;
-  MemoryFiles files(disk, clock, no_faults);
+  runtime::MemoryDisk disk;
+  runtime::MemoryFiles files(disk, clock, no_faults);
   ASSERT_TRUE(Restore(files, ImageOf(RandomMachine(3))).ok());
   const RestorePlan plan = ReadPlan(files).value();
   for (size_t at = 0; at < disk.Content(kRestoreStateFile).size(); ++at) {
@@ -321,4 +321,4 @@ TEST_F(StagingTest, DamageToThePlanOrTheStagedSnapshotIsDetected) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

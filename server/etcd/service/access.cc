@@ -16,7 +16,7 @@
 #include "server/etcd/service/jwt.h"
 #include "server/etcd/service/member_id.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using kvsm::Asker;
 using kvsm::Error;
@@ -349,7 +349,7 @@ class Access::Held final : public RpcStream {
   size_t& total_bytes_;
   bool half_closed_ = false;
   bool is_replayed_ = false;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
 };
 
 RpcMethod Access::Guard(const std::string& name, const RpcMethod& method) {
@@ -372,4 +372,4 @@ RpcMethod Access::Guard(const std::string& name, const RpcMethod& method) {
       });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -33,11 +33,11 @@
 #include "server/rpc/rpc.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Access {
  public:
-  Access(Clock& clock, Scheduler& scheduler, const KvMachine& machine, const ServiceOptions& options,
+  Access(runtime::Clock& clock, runtime::Scheduler& scheduler, const KvMachine& machine, const ServiceOptions& options,
          Submitter& submitter, FreshReads& reads, SliceScheduler& slices)
       : clock_(clock),
         machine_(machine),
@@ -104,7 +104,7 @@ class Access {
 
   const kvsm::Auth& auth() const { return machine_.state()->auth(); }
 
-  Clock& clock_;
+  runtime::Clock& clock_;
   const KvMachine& machine_;
   const ServiceOptions& options_;
   Submitter& submitter_;
@@ -113,13 +113,13 @@ class Access {
   // Maps an auth token's hash to the time at which this member last extended the token's lifetime.
   std::map<std::string, int64_t> kept_;
   kvsm::proto::ChangeAuth to_keep_;
-  Timer keep_;
+  runtime::Timer keep_;
   bool is_open_ = false;
   std::vector<Parked> parked_;
-  Timer release_;
+  runtime::Timer release_;
   size_t held_bytes_ = 0;  // Sums the bytes buffered by all streams that wait for the access check.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_ACCESS_H_

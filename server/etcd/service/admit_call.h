@@ -12,15 +12,17 @@
 #include "server/etcd/service/options.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-inline AdmissionQueue MakeAdmissionQueue(const Clock& clock, Scheduler& scheduler, const ServiceOptions& options) {
+inline runtime::AdmissionQueue MakeAdmissionQueue(const runtime::Clock& clock, runtime::Scheduler& scheduler,
+                                                  const ServiceOptions& options) {
   return {clock, scheduler, options.poll_micros(),
-          static_cast<int64_t>(options.Threshold(AdmissionQueue::kUsualWindow))};
+          static_cast<int64_t>(options.Threshold(runtime::AdmissionQueue::kUsualWindow))};
 }
 
 // Describes `call`, whose request has `bytes`, to a queue.
-inline AdmissionQueue::Request AdmissionRequestOf(const ServiceOptions& options, const RpcControl& call, size_t bytes) {
+inline runtime::AdmissionQueue::Request AdmissionRequestOf(const ServiceOptions& options, const RpcControl& call,
+                                                           size_t bytes) {
   const RpcMetadata& metadata = call.metadata();
   return {.source = metadata.connection,
           .bytes = bytes,
@@ -30,11 +32,11 @@ inline AdmissionQueue::Request AdmissionRequestOf(const ServiceOptions& options,
 
 // Calls `start` with the turn of `call`, now or later. If the call ends or expires first, `start` is destroyed instead.
 template <typename Start>
-void AdmitCall(AdmissionQueue& queue, const AdmissionQueue::Request& request, const std::shared_ptr<RpcControl>& call,
-               Start start) {
-  if (const AdmissionQueue::Turn turn = queue.TryEnter(request)) return start(turn);
+void AdmitCall(runtime::AdmissionQueue& queue, const runtime::AdmissionQueue::Request& request,
+               const std::shared_ptr<RpcControl>& call, Start start) {
+  if (const runtime::AdmissionQueue::Turn turn = queue.TryEnter(request)) return start(turn);
   call->OnWait();
-  queue.Wait(request, [call, start = std::move(start)](const AdmissionQueue::Turn& turn) mutable {
+  queue.Wait(request, [call, start = std::move(start)](const runtime::AdmissionQueue::Turn& turn) mutable {
     if (turn == nullptr) {
       call->Finish(call->metadata().timeout_micros.has_value()
                        ? RpcStatus{RpcCode::kDeadlineExceeded, "context deadline exceeded"}
@@ -48,11 +50,11 @@ void AdmitCall(AdmissionQueue& queue, const AdmissionQueue::Request& request, co
 }
 
 template <typename Start>
-void AdmitCall(AdmissionQueue& queue, const ServiceOptions& options, const std::shared_ptr<RpcControl>& call,
+void AdmitCall(runtime::AdmissionQueue& queue, const ServiceOptions& options, const std::shared_ptr<RpcControl>& call,
                size_t bytes, Start start) {
   AdmitCall(queue, AdmissionRequestOf(options, *call, bytes), call, std::move(start));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_ADMIT_CALL_H_

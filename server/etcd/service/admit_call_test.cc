@@ -7,7 +7,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 TEST(AdmitCallTest, WritesWhoseCallersHaveGoneAreNotProposed) {
@@ -52,4 +52,4 @@ TEST(AdmitCallTest, ACompactionDoesNotWaitBehindTheWritesOfItsConnection) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

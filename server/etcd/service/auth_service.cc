@@ -10,7 +10,7 @@
 #include "server/etcd/service/jwt.h"
 #include "server/etcd/service/passwords.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::CommandKind;
@@ -55,7 +55,7 @@ void AuthService::Register(ServiceMethods& methods) {
   add("RoleGet", &AuthService::GetRole);
   add("RoleList", &AuthService::ListRoles);
   // Requests that are commands as they are.
-  const auto pass = [&]<typename Request>(const char* name, Request* (ChangeAuth::*part)()) {
+  const auto pass = [&]<typename runtime::Request>(const char* name, runtime::Request* (ChangeAuth::*part)()) {
     methods.Add(std::string("/etcdserverpb.Auth/") + name,
                 ServiceUnary([this, part](std::string_view bytes, Call call) {
                   ChangeAuth change;
@@ -128,11 +128,12 @@ void AuthService::QueuePasswordJob(const Call& call, std::function<void()> work,
     return;
   }
   call->OnExecute();
-  AdmitCall(password_queue_, context_.options, call, /*bytes=*/0,
-            [this, call, work = std::move(work), done = std::move(done)](const AdmissionQueue::Turn& turn) mutable {
-              password_jobs_.push_back({call, std::move(work), std::move(done), turn});
-              StartPasswordJob();
-            });
+  AdmitCall(
+      password_queue_, context_.options, call, /*bytes=*/0,
+      [this, call, work = std::move(work), done = std::move(done)](const runtime::AdmissionQueue::Turn& turn) mutable {
+        password_jobs_.push_back({call, std::move(work), std::move(done), turn});
+        StartPasswordJob();
+      });
 }
 
 void AuthService::StartPasswordJob() {
@@ -229,7 +230,7 @@ void AuthService::GiveToken(const std::string& user, uint64_t since, const Call&
     response.set_token(jwt->Sign({user, since, context_.options.cluster_id}, context_.clock.ReadWallMillis() / 1000));
     return call->Reply(context_.keys().revision(), response);
   }
-  Entropy& entropy = *context_.options.entropy;
+  runtime::Entropy& entropy = *context_.options.entropy;
   const uint64_t low = entropy.Draw();
   const uint64_t high = entropy.Draw();
   const std::string token = absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(low, absl::kZeroPad16));
@@ -320,4 +321,4 @@ void AuthService::ListRoles(std::string_view, Call call) {
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

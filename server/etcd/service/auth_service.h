@@ -17,14 +17,14 @@
 #include "server/etcd/service/composed_response.h"
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class AuthService {
  public:
   AuthService(ServiceContext& context, ClusterVersions& versions)
       : context_(context), versions_(versions), revoke_(context.scheduler) {}
   void Register(ServiceMethods& methods);
-  const AdmissionQueue& admission() const { return password_queue_; }
+  const runtime::AdmissionQueue& admission() const { return password_queue_; }
 
   // Called when users, roles or the leader may have changed. The leader then revokes permissions of an unknown type,
   // which an older release or etcd may have stored: in etcd they grant nothing, but the machine has always read them
@@ -38,7 +38,7 @@ class AuthService {
     Call call;
     std::function<void()> work;
     std::function<void()> done;
-    AdmissionQueue::Turn turn;
+    runtime::AdmissionQueue::Turn turn;
   };
 
   void Authenticate(std::string_view bytes, Call call);
@@ -64,13 +64,13 @@ class AuthService {
 
   ServiceContext& context_;
   ClusterVersions& versions_;
-  AdmissionQueue password_queue_{context_.clock, context_.scheduler, context_.options.poll_micros(),
-                                 /*usual_window=*/1, /*is_fixed=*/true};
+  runtime::AdmissionQueue password_queue_{context_.clock, context_.scheduler, context_.options.poll_micros(),
+                                          /*usual_window=*/1, /*is_fixed=*/true};
   std::deque<PasswordJob> password_jobs_;
   bool is_hashing_ = false;  // The password thread runs one job at a time.
-  Timer revoke_;
+  runtime::Timer revoke_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_AUTH_SERVICE_H_

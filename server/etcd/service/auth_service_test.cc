@@ -18,7 +18,7 @@
 #include "server/etcd/service/passwords.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using authpb::Permission;
@@ -82,8 +82,8 @@ class AuthServiceTest : public testing::Test {
     return status.text;
   }
   // Calls a method of etcdserverpb and returns its outcome.
-  template <typename Response, typename Request>
-  std::string Ask(const std::string& method, const Request& request, Response* response = nullptr) {
+  template <typename Response, typename runtime::Request>
+  std::string Ask(const std::string& method, const runtime::Request& request, Response* response = nullptr) {
     Response unused;
     return cluster.Call(node(), "/etcdserverpb." + method, request, response == nullptr ? &unused : response).text;
   }
@@ -394,8 +394,9 @@ TEST_F(AuthServiceTest, AStoredPermissionOfUnknownTypeIsRevoked) {
   change.mutable_grant_permission()->mutable_perm()->set_permtype(static_cast<Permission::Type>(7));
   change.mutable_grant_permission()->mutable_perm()->set_key("x");
   // An older release could propose a grant with an invalid permission type.
-  const SharedBytes command(kvsm::EncodeCommand(kvsm::CommandKind::kChangeAuth, 0, change.SerializeAsString()));
-  ASSERT_TRUE(cluster.cluster().driver(leader).Propose(command, [](const Answer&) {}).ok());
+  const runtime::SharedBytes command(
+      kvsm::EncodeCommand(kvsm::CommandKind::kChangeAuth, 0, change.SerializeAsString()));
+  ASSERT_TRUE(cluster.cluster().driver(leader).Propose(command, [](const runtime::Answer&) {}).ok());
   Enable();
   ASSERT_EQ(LogIn("ann", "a"), kOk);
   EXPECT_EQ(Put("x"), kDenied);
@@ -495,4 +496,4 @@ TEST_F(AuthServiceTest, StreamsThatWaitForAdmissionAreBounded) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -6,7 +6,7 @@
 
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 int64_t Capacities::now_micros() const { return context_.clock.ReadMonotonic().micros; }
 
@@ -78,19 +78,19 @@ void Capacities::Ask() {
   }
 }
 
-void Capacities::OnMessage(NodeId source, const proto::Capacity& message) {
+void Capacities::OnMessage(NodeId source, const runtime::proto::Capacity& message) {
   if (context_.channel == nullptr) return;
   answers_[source] = {{message.bytes(), message.resident_bytes()}, now_micros()};
   if (message.wants_answer()) Tell(source, /*wants_answer=*/false);
 }
 
 void Capacities::Tell(NodeId member, bool wants_answer) const {
-  proto::PeerMessage message;
-  proto::Capacity& capacity = *message.mutable_capacity();
+  runtime::proto::PeerMessage message;
+  runtime::proto::Capacity& capacity = *message.mutable_capacity();
   capacity.set_bytes(own().bytes);
   capacity.set_resident_bytes(own().resident_bytes);
   capacity.set_wants_answer(wants_answer);
   context_.channel->Send(member, message.SerializeAsString());
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "core/types.h"
 #include "server/common/peer_request.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct ServiceContext;
 
@@ -46,7 +46,7 @@ class Capacities {
   void Ask();
   // Must be called when this member's capacity has changed, because the others' may be changing too.
   void OnResized() { asking_since_micros_ = now_micros(); }
-  void OnMessage(NodeId source, const proto::Capacity& message);
+  void OnMessage(NodeId source, const runtime::proto::Capacity& message);
 
  private:
   struct Answer {
@@ -64,6 +64,6 @@ class Capacities {
   int64_t asking_since_micros_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_CAPACITIES_H_

@@ -9,7 +9,7 @@
 #include "runtime/limits/memory_budget.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kSmallPoolBytes = 3'000'000;
@@ -29,7 +29,8 @@ class CapacitiesTest : public testing::Test {
  protected:
   void Start(uint32_t number, size_t pool_bytes) {
     cluster_.options.quota_follows_memory = true;
-    cluster_.options.memory = std::make_shared<MemoryBudget>(cluster_.clock(), MemoryLimits{.total_bytes = pool_bytes});
+    cluster_.options.memory =
+        std::make_shared<runtime::MemoryBudget>(cluster_.clock(), runtime::MemoryLimits{.total_bytes = pool_bytes});
     cluster_.options.observer = &observers_[number];
     cluster_.Start(number);
   }
@@ -109,4 +110,4 @@ TEST_F(CapacitiesTest, EqualMembersRaiseTheAlarmAndNoneStops) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -9,7 +9,7 @@
 #include "server/etcd/service/composed_response.h"
 #include "server/etcd/service/member_id.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::Member;
@@ -205,7 +205,7 @@ void ClusterService::Reconcile() {
   ConfigurationChange change;
   change.members.push_back(*step);
   const auto asked = context_.consensus->ChangeConfiguration(
-      change, [this, step = *step](const Answer& answer) { OnStepEnded(step, answer); });
+      change, [this, step = *step](const runtime::Answer& answer) { OnStepEnded(step, answer); });
   is_changing_ = asked.ok();
   if (!asked.ok()) reconcile_.Set(kReconcileMicros, [this] { Reconcile(); });
 }
@@ -218,7 +218,7 @@ void ClusterService::FollowConfiguration() {
   reconcile_.Set(kReconcileMicros, [this] { Reconcile(); });
 }
 
-void ClusterService::OnStepEnded(MemberChange step, const Answer& answer) {
+void ClusterService::OnStepEnded(MemberChange step, const runtime::Answer& answer) {
   is_changing_ = false;
   // A leader that has removed itself leads no more: it answers before it notices. Who waits for something else to
   // happen to that member goes on waiting.
@@ -355,7 +355,7 @@ void ClusterService::Promote(const etcdserverpb::MemberPromoteRequest& request, 
   // The leader probes a learner whose connection is lost. As a voter, that learner could block all commits.
   const State& state = context_.consensus->state();
   const auto peer = std::ranges::find(state.leading.peers, NodeOf(request.id()), &Peer::id);
-  if (!HasCaughtUp(state, NodeOf(request.id())) || peer->progress.mode == ProgressMode::kProbe) {
+  if (!runtime::HasCaughtUp(state, NodeOf(request.id())) || peer->progress.mode == ProgressMode::kProbe) {
     return done(StatusOf(Error::kLearnerNotReady), "");
   }
   ChangeTable(ChangeMember::PROMOTE, at->second, std::move(done));
@@ -399,4 +399,4 @@ void ClusterService::Publish() {
   if (!is_known) publish_.Set(kPublishMicros, [this] { Publish(); });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

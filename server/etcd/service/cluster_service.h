@@ -21,7 +21,7 @@
 #include "kvsm/api/cluster.pb.h"
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ClusterService {
  public:
@@ -81,7 +81,7 @@ class ClusterService {
   // Answers those that wait once another leader has changed the configuration.
   void FollowConfiguration();
   std::optional<MemberChange> NextStep() const;
-  void OnStepEnded(MemberChange step, const Answer& answer);
+  void OnStepEnded(MemberChange step, const runtime::Answer& answer);
   // Answers all that wait.
   void EndWaiting(kvsm::Error error);
 
@@ -112,13 +112,13 @@ class ClusterService {
   std::deque<Queued> queue_;  // The first is under way.
   std::vector<Waiting> waiting_;
   bool is_changing_ = false;  // The configuration, at this moment.
-  Timer publish_;
-  Timer reconcile_;
-  Timer hearing_;
+  runtime::Timer publish_;
+  runtime::Timer reconcile_;
+  runtime::Timer hearing_;
   uint64_t asked_round_ = 0;
   uint32_t doubtful_number_ = 0;  // An addition with this number has an unknown outcome, so it may yet be applied.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_CLUSTER_SERVICE_H_

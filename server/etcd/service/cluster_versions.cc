@@ -11,7 +11,7 @@
 #include "server/etcd/service/errors.h"
 #include "server/etcd/service/member_id.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::DowngradeRequest;
@@ -31,7 +31,7 @@ RpcStatus VersionTooLow(uint32_t needed, uint32_t current) {
 
 // Returns the lowest cluster version that a peer must support to apply the snapshot in `envelope`, or its entries
 // after `index`. The sender's state, which is at least as new as its snapshot, has `state_version`.
-uint32_t VersionNeededFor(const Envelope& envelope, uint32_t state_version, Index index) {
+uint32_t VersionNeededFor(const runtime::Envelope& envelope, uint32_t state_version, Index index) {
   const auto* const append = std::get_if<AppendEntries>(&envelope.message.body);
   if (append == nullptr) return state_version;
   uint32_t needed = kvsm::kClusterVersionFirst;
@@ -58,7 +58,7 @@ uint32_t WantedVersion(const ServiceOptions& options) {
 
 // Reports the downgrade to `version` once a snapshot includes the log up to `index`. Until then, a program that
 // supports only that version would replay the entry that raised the version, and stop at it.
-void ReportDowngradeAfterSnapshot(ServiceContext& context, Timer& timer, uint32_t version, Index index) {
+void ReportDowngradeAfterSnapshot(ServiceContext& context, runtime::Timer& timer, uint32_t version, Index index) {
   if (context.consensus->state().snapshot.last_included.index >= index) {
     return context.observer.OnClusterVersion(version, /*is_downgraded=*/true);
   }
@@ -95,7 +95,7 @@ void ClusterVersions::Register(ServiceMethods& methods) {
 // A member refuses peers only by the entries that it has applied, and only once it has caught up. Of all other entries,
 // it sends no peer one that the peer would skip.
 void ClusterVersions::Attach() {
-  context_.channel->FilterMessages([this](const Envelope& envelope) {
+  context_.channel->FilterMessages([this](const runtime::Envelope& envelope) {
     if (envelope.payloads.empty()) return true;
     const uint32_t current = context_.keys().cluster_version();
     const bool is_enforced = required_ == current;
@@ -248,4 +248,4 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
           });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

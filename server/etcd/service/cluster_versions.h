@@ -16,7 +16,7 @@
 
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ClusterVersions {
  public:
@@ -55,10 +55,10 @@ class ClusterVersions {
   std::pair<uint32_t, bool> announced_;
   uint32_t required_ = 0;  // The SideChannel refuses the peers that do not support this version.
   bool is_proposing_ = false;
-  Timer announce_;
-  Timer raise_;
+  runtime::Timer announce_;
+  runtime::Timer raise_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_CLUSTER_VERSIONS_H_

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void ReplyWith(ServiceContext& context, const std::shared_ptr<ServiceCall>& call, Compose compose, bool has_revision) {
   // This returns true if `draft` has too little room.
@@ -20,4 +20,4 @@ void ReplyWith(ServiceContext& context, const std::shared_ptr<ServiceCall>& call
   context.responses.Build({.keys = context.machine.state(), .call = call, .step = std::move(step), .is_large = true});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

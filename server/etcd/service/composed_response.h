@@ -9,7 +9,7 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/draft.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Compose writes a response from the current state, or finishes the call with an error.
 using Compose = std::function<void(Draft& draft)>;
@@ -20,6 +20,6 @@ using Compose = std::function<void(Draft& draft)>;
 void ReplyWith(ServiceContext& context, const std::shared_ptr<ServiceCall>& call, Compose compose,
                bool has_revision = true);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_COMPOSED_RESPONSE_H_

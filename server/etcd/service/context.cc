@@ -9,7 +9,7 @@
 #include "runtime/protos/descriptors.h"
 #include "server/etcd/service/errors.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Fields of etcdserverpb.ResponseHeader, and field 1 of every response: the header.
@@ -27,18 +27,19 @@ void AppendField(std::string& to, char tag, uint64_t number) {
   kvsm::AppendVarint(to, number);
 }
 
-ServiceOptions WithBudget(ServiceOptions options, Scheduler& scheduler) {
+ServiceOptions WithBudget(ServiceOptions options, runtime::Scheduler& scheduler) {
   if (options.memory != nullptr) return options;
-  MemoryLimits limits = MemoryLimits::ForBuffers(2 * options.response_bytes_max, options.response_bytes_max);
-  limits.caps[Account::kWork] = options.response_bytes_max;
-  limits.caps[Account::kWatches] = options.watch_bytes_max;
-  options.memory = std::make_shared<MemoryBudget>(scheduler, std::move(limits));
+  runtime::MemoryLimits limits =
+      runtime::MemoryLimits::ForBuffers(2 * options.response_bytes_max, options.response_bytes_max);
+  limits.caps[runtime::Account::kWork] = options.response_bytes_max;
+  limits.caps[runtime::Account::kWatches] = options.watch_bytes_max;
+  options.memory = std::make_shared<runtime::MemoryBudget>(scheduler, std::move(limits));
   return options;
 }
 
 }  // namespace
 
-ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMachine& the_machine,
+ServiceContext::ServiceContext(runtime::Clock& the_clock, runtime::Scheduler& the_scheduler, KvMachine& the_machine,
                                const ServiceOptions& the_options)
     : clock(the_clock),
       scheduler(the_scheduler),
@@ -58,7 +59,7 @@ ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMac
   AppendField(identity_, kMemberIdTag, self());
 }
 
-void ServiceContext::Attach(Consensus& node, SideChannel& the_channel, uint64_t start) {
+void ServiceContext::Attach(runtime::Consensus& node, SideChannel& the_channel, uint64_t start) {
   consensus = &node;
   channel = &the_channel;
   lease_ids.Seed(start);
@@ -107,10 +108,10 @@ void ServiceContext::ReplyWithResult(ServiceCall& call, int64_t revision, std::s
 
 bool ParseRequest(std::string_view bytes, google::protobuf::MessageLite& request, RpcControl& call) {
   if (kvsm::Parse(bytes, request)) return true;
-  call.Finish({RpcCode::kInternal, "grpc: the request is no " + WireName(request.GetTypeName())});
+  call.Finish({RpcCode::kInternal, "grpc: the request is no " + runtime::WireName(request.GetTypeName())});
   return false;
 }
 
 void Refuse(RpcControl& call, kvsm::Error error) { call.Finish(StatusOf(error)); }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

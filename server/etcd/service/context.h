@@ -34,15 +34,16 @@
 #include "server/rpc/rpc.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct ServiceContext {
-  ServiceContext(Clock& clock, Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options);
+  ServiceContext(runtime::Clock& clock, runtime::Scheduler& scheduler, KvMachine& machine,
+                 const ServiceOptions& options);
   ServiceContext(const ServiceContext&) = delete;
   ServiceContext& operator=(const ServiceContext&) = delete;
 
   // From now on requests are served with this node.
-  void Attach(Consensus& node, SideChannel& channel, uint64_t start);
+  void Attach(runtime::Consensus& node, SideChannel& channel, uint64_t start);
   // The node's role or leader may have changed. May come from an observer of the driver.
   void OnRoleChanged();
 
@@ -71,16 +72,16 @@ struct ServiceContext {
     });
   }
 
-  Clock& clock;
+  runtime::Clock& clock;
   OwnTasks scheduler;
   KvMachine& machine;
   const ServiceOptions options;
   ServiceObserver null_observer;
   ServiceObserver& observer = options.observer != nullptr ? *options.observer : null_observer;
-  Consensus* consensus = nullptr;
+  runtime::Consensus* consensus = nullptr;
   SideChannel* channel = nullptr;
   LeaseIds lease_ids;
-  LogClock log_clock;
+  runtime::LogClock log_clock;
   SliceScheduler turns;
   ResponseBudget responses;
   HeldRenewals renewals{machine, options};
@@ -91,19 +92,19 @@ struct ServiceContext {
   GarbageCollector collection;
   Access access;
   Quota quota{*this};
-  ReservationLine parsing{scheduler, options, Account::kWork};
+  ReservationLine parsing{scheduler, options, runtime::Account::kWork};
   // A reply cannot wait once its write is in the log, so transactions with large replies wait here for their room.
-  ReservationLine large_txns{scheduler, options, Account::kResponses};
+  ReservationLine large_txns{scheduler, options, runtime::Account::kResponses};
 
  private:
   std::string identity_;  // The header's first fields, encoded.
-  Timer role_;
+  runtime::Timer role_;
 };
 
 // False: the call has ended, for its request cannot be read.
 bool ParseRequest(std::string_view bytes, google::protobuf::MessageLite& request, RpcControl& call);
 void Refuse(RpcControl& call, kvsm::Error error);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_CONTEXT_H_

@@ -7,7 +7,7 @@
 #include "kvsm/cluster_version.h"
 #include "server/etcd/service/member_id.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // A token bucket limits the time spent on hashing the state. The budget grows by 1/64 of the elapsed time, up to half a
@@ -134,7 +134,7 @@ void CorruptionCheck::HashSlice(const kvsm::Slice& slice) {
 }
 
 void CorruptionCheck::SendReport() {
-  proto::PeerMessage message;
+  runtime::proto::PeerMessage message;
   *message.mutable_report() = own_;
   for (const NodeId member : context_.consensus->state().configuration().Members()) {
     if (member != context_.options.self) context_.channel->Send(member, message.SerializeAsString());
@@ -145,10 +145,12 @@ void CorruptionCheck::SendReport() {
 
 // ---- Comparing.
 
-void CorruptionCheck::OnReport(NodeId source, const proto::StateReport& report) {
+void CorruptionCheck::OnReport(NodeId source, const runtime::proto::StateReport& report) {
   if (context_.consensus == nullptr) return;
   Report& latest = reports_[source];
-  const auto order = [](const proto::StateReport& state) { return std::pair(state.index(), state.is_complete()); };
+  const auto order = [](const runtime::proto::StateReport& state) {
+    return std::pair(state.index(), state.is_complete());
+  };
   if (order(report) >= order(latest.state)) latest = {report, now_micros()};
   const auto members = context_.consensus->state().configuration().Members();
   std::erase_if(reports_, [&members](const auto& entry) { return !members.contains(entry.first); });
@@ -223,4 +225,4 @@ void CorruptionCheck::RaiseAlarm(uint64_t member, const Groups& groups) {
                             [](const RpcStatus&, const kvsm::Reply&) {});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

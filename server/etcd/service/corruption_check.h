@@ -22,7 +22,7 @@
 #include "server/common/peer_request.pb.h"
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class CorruptionCheck {
  public:
@@ -34,14 +34,14 @@ class CorruptionCheck {
   void Request();
   // Called right after the kCheckState command at `index` was applied, in the same event loop iteration.
   void OnCheckApplied(Index index);
-  void OnReport(NodeId source, const proto::StateReport& report);
+  void OnReport(NodeId source, const runtime::proto::StateReport& report);
 
   // Returns the number of checks in which a majority of the voters reported the same full state hash as this member.
   uint64_t passed() const { return passed_; }
 
  private:
   struct Report {
-    proto::StateReport state;
+    runtime::proto::StateReport state;
     int64_t received_micros = 0;
   };
   // Groups maps each reported value (a quick checksum or a full hash of the state) to the members that reported it.
@@ -69,7 +69,7 @@ class CorruptionCheck {
 
   // The next six fields describe the corruption check started by the last kCheckState command that this member
   // applied.
-  proto::StateReport own_;
+  runtime::proto::StateReport own_;
   std::optional<kvsm::StateHasher> hasher_;  // Hashes this member's state, and is empty once it has finished.
   std::shared_ptr<kvsm::Machine> hashed_;
   kvsm::Revision hashed_from_ = 0;  // The hasher keeps the history from this revision on.
@@ -85,13 +85,13 @@ class CorruptionCheck {
   bool is_slice_queued_ = false;
   uint64_t passed_ = 0;
 
-  Timer start_;
-  Timer periodic_;
-  Timer slice_;
-  Timer report_;
-  Timer overdue_;
+  runtime::Timer start_;
+  runtime::Timer periodic_;
+  runtime::Timer slice_;
+  runtime::Timer report_;
+  runtime::Timer overdue_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_CORRUPTION_CHECK_H_

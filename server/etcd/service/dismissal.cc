@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Other calls stay: the leader answers the writes that this member forwards, and a read has a timeout.
@@ -56,4 +56,4 @@ void Dismissal::PollLater() {
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

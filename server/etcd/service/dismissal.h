@@ -10,7 +10,7 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/lasting_calls.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Dismissal {
  public:
@@ -32,9 +32,9 @@ class Dismissal {
   ServiceContext& context_;
   Line renewals_;  // These leave sooner, because a short lease cannot wait, and its client loses nothing by moving.
   Line others_;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_DISMISSAL_H_

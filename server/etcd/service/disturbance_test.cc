@@ -10,7 +10,7 @@
 #include "server/etcd/service/errors.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class DisturbanceTest : public testing::Test {
@@ -206,4 +206,4 @@ TEST_F(DisturbanceTest, SteadySlowDisksSendNobodyAway) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -14,7 +14,7 @@
 #include "kvsm/cluster_version.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::DowngradeRequest;
@@ -47,8 +47,9 @@ class DivergenceTest : public testing::Test, public ServiceObserver {
     ASSERT_NE(cluster_.cluster().AwaitLeader(), 0u);
     cluster_.clock().Advance(5 * kSecond);
   }
-  template <typename Response, typename Request>
-  std::string Call(uint32_t node, const std::string& method, const Request& request, Response* response = nullptr) {
+  template <typename Response, typename runtime::Request>
+  std::string Call(uint32_t node, const std::string& method, const runtime::Request& request,
+                   Response* response = nullptr) {
     Response unused;
     return cluster_.Call(node, "/etcdserverpb." + method, request, response == nullptr ? &unused : response).text;
   }
@@ -139,7 +140,7 @@ TEST(UnknownCommandTest, TheMachineStopsBeforeIt) {
     KvMachine machine;
     std::vector<std::string> errors;
     machine.SetUnsupported([&errors](const absl::Status& why) { errors.emplace_back(why.message()); });
-    const std::vector<Command> commands = {{6, 1, put}, {7, 1, unknown}, {8, 1, put}};
+    const std::vector<runtime::Command> commands = {{6, 1, put}, {7, 1, unknown}, {8, 1, put}};
     std::vector<std::string> replies;
     EXPECT_EQ(machine.ApplySome(commands, replies), 1u);
     EXPECT_EQ(machine.ApplySome(std::span(commands).subspan(1), replies), 0u);
@@ -170,7 +171,7 @@ TEST_F(DivergenceTest, EqualStatesPassEveryCheck) {
 }
 
 // Each reading of a CostlyClock takes time, so that each step of a hasher does.
-class CostlyClock final : public Clock {
+class CostlyClock final : public runtime::Clock {
  public:
   Now ReadMonotonic() const override {
     clock->Pass(reading_micros);
@@ -178,7 +179,7 @@ class CostlyClock final : public Clock {
   }
   int64_t ReadWallMillis() const override { return clock->ReadWallMillis(); }
 
-  MemoryClock* clock = nullptr;
+  runtime::MemoryClock* clock = nullptr;
   int64_t reading_micros = 0;
 };
 
@@ -288,4 +289,4 @@ TEST_F(DivergenceTest, LeaseIdsDoNotDependOnTheReplicatedState) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -4,7 +4,7 @@
 
 #include "kvsm/fields.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kFieldHeadBytesMax = 6;
@@ -56,4 +56,4 @@ void Draft::AppendField(int number, const google::protobuf::MessageLite& value) 
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "kvsm/encoded.h"
 #include "runtime/limits/memory_budget.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A Draft collects the fields of a response. Only the ResponseBudget creates one, and decides how much room it has. The
 // fields count against that budget until the draft is destroyed. Once they exceed its room, it only counts their size.
@@ -40,20 +40,20 @@ class Draft {
   friend class ResponseBudget;
   friend class ServiceCall;
 
-  Draft(std::shared_ptr<MemoryBudget> memory, size_t room_bytes)
-      : charge_(std::move(memory), Account::kResponses), room_bytes_(room_bytes) {}
+  Draft(std::shared_ptr<runtime::MemoryBudget> memory, size_t room_bytes)
+      : charge_(std::move(memory), runtime::Account::kResponses), room_bytes_(room_bytes) {}
   size_t charged_bytes() const { return charge_.bytes(); }
   // Calls `append`, which adds at most `bytes` to the body, if they fit.
   template <typename AppendToBody>
   void Grow(size_t bytes, AppendToBody append);
 
-  MemoryCharge charge_;
+  runtime::MemoryCharge charge_;
   const size_t room_bytes_;
   size_t held_bytes_ = 0;
   size_t dropped_bytes_ = 0;
   kvsm::Encoded body_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_DRAFT_H_

@@ -4,7 +4,7 @@
 
 #include "kvsm/parse.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using kvsm::Error;
 
@@ -57,4 +57,4 @@ RpcStatus EtcdStatusOf(RequestError error) {
   return StatusOf(Error::kStopped);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -10,7 +10,7 @@
 #include "server/common/request_error.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns the status for an error of the state machine.
 RpcStatus StatusOf(kvsm::Error error);
@@ -29,6 +29,6 @@ std::string PrintedInGo(kvsm::Error error);
 // Returns the status with which etcd reports this failure.
 RpcStatus EtcdStatusOf(RequestError error);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_ERRORS_H_

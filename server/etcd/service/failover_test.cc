@@ -12,7 +12,7 @@
 #include "kvsm/api/lock.pb.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // The parameter is the time in microseconds from the calls to the interruption.
@@ -148,4 +148,4 @@ TEST_P(FailoverTest, AMemberIsAddedOnce) {
 INSTANTIATE_TEST_SUITE_P(Moments, FailoverTest, testing::Range(0, 1500, 100));
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kFirstStepMicros = 1000;
@@ -57,4 +57,4 @@ void GarbageCollector::Step() {
   next_.Set(std::clamp(pause_micros, kPauseMicrosMin, kPauseMicrosMax), [this] { Step(); });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -15,13 +15,13 @@
 #include "server/etcd/service/options.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class GarbageCollector {
  public:
   // `prefetch` is ServiceOptions::prefetch. `on_collected` is called after each step.
-  GarbageCollector(Clock& clock, Scheduler& scheduler, KvMachine& machine, ServiceOptions::Aside prefetch,
-                   std::function<void()> on_collected)
+  GarbageCollector(runtime::Clock& clock, runtime::Scheduler& scheduler, KvMachine& machine,
+                   ServiceOptions::Aside prefetch, std::function<void()> on_collected)
       : clock_(clock),
         machine_(machine),
         prefetch_(std::move(prefetch)),
@@ -37,7 +37,7 @@ class GarbageCollector {
   // Returns true if there is more to collect.
   bool Collect();
 
-  Clock& clock_;
+  runtime::Clock& clock_;
   KvMachine& machine_;
   const ServiceOptions::Aside prefetch_;
   const std::function<void()> on_collected_;
@@ -47,11 +47,11 @@ class GarbageCollector {
   int64_t busy_until_micros_ = 0;
   // A store in memory may grow to this size before the collection must hurry.
   int64_t paced_bytes_ = 0;
-  Timer next_;
-  Timer retry_;  // This runs while readers pin garbage.
-  Lifetime lifetime_;
+  runtime::Timer next_;
+  runtime::Timer retry_;  // This runs while readers pin garbage.
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_GARBAGE_COLLECTOR_H_

@@ -9,7 +9,7 @@
 #include "kvsm/fields.h"
 #include "kvsm/parse.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // No message defines this field, so the state machines of all releases skip it.
@@ -68,14 +68,14 @@ std::vector<HeldRenewals::Renewal> HeldRenewals::RenewalsIn(const kvsm::Command&
   return renewals;
 }
 
-absl::StatusOr<RequestId> HeldRenewals::Propose(SharedBytes command, AnswerDone done) {
+absl::StatusOr<RequestId> HeldRenewals::Propose(runtime::SharedBytes command, runtime::AnswerDone done) {
   const std::optional<kvsm::Command> decoded = kvsm::DecodeCommand(command.view());
   const bool renews = decoded.has_value() && (decoded->kind == kvsm::CommandKind::kKeepAlive ||
                                               decoded->kind == kvsm::CommandKind::kLeaseGrant);
   if (!renews || !Leads()) return node_->Propose(std::move(command), std::move(done));
   const uint64_t number = ++last_number_;
   for (const Renewal& renewal : unanswered_[number] = RenewalsIn(*decoded)) unlogged_.erase(renewal.lease);
-  auto proposed = node_->Propose(std::move(command), [this, number, done = std::move(done)](Answer answer) {
+  auto proposed = node_->Propose(std::move(command), [this, number, done = std::move(done)](runtime::Answer answer) {
     OnAnswer(number, answer.ok());
     done(std::move(answer));
   });
@@ -107,10 +107,10 @@ bool HeldRenewals::Repeat(int64_t log_millis) {
   const std::vector<int64_t> leases(unlogged_.begin(), unlogged_.end());
   for (const auto some : leases | std::views::chunk(options_.Threshold(kRenewalsPerCommandMax))) {
     const std::string body = EncodeRenewals(some, /*unawaited=*/some.size());
-    SharedBytes command(kvsm::EncodeCommand(kvsm::CommandKind::kKeepAlive, log_millis, body));
-    if (!Propose(std::move(command), [](const Answer&) {}).ok()) return false;
+    runtime::SharedBytes command(kvsm::EncodeCommand(kvsm::CommandKind::kKeepAlive, log_millis, body));
+    if (!Propose(std::move(command), [](const runtime::Answer&) {}).ok()) return false;
   }
   return true;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

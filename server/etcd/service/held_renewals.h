@@ -21,7 +21,7 @@
 #include "server/etcd/service/options.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // One command renews at most this many leases.
 inline constexpr size_t kRenewalsPerCommandMax = 1000;
@@ -29,11 +29,11 @@ inline constexpr size_t kRenewalsPerCommandMax = 1000;
 // Returns the body of a command that renews `leases`. No client waits for the last `unawaited` of them.
 std::string EncodeRenewals(std::span<const int64_t> leases, size_t unawaited);
 
-class HeldRenewals final : public Consensus {
+class HeldRenewals final : public runtime::Consensus {
  public:
   HeldRenewals(const KvMachine& machine, const ServiceOptions& options) : machine_(machine), options_(options) {}
   // Call this before any method of Consensus.
-  void Attach(Consensus& node) { node_ = &node; }
+  void Attach(runtime::Consensus& node) { node_ = &node; }
 
   // Takes note of a renewal that this node has received, and will propose later if it leads.
   void OnReceived(int64_t lease);
@@ -41,18 +41,18 @@ class HeldRenewals final : public Consensus {
   // Requires: this node leads.
   bool Repeat(int64_t log_millis);
 
-  absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override;
-  absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override {
+  absl::StatusOr<RequestId> Propose(runtime::SharedBytes command, runtime::AnswerDone done) override;
+  absl::StatusOr<RequestId> Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) override {
     return node_->Read(std::move(query), level, std::move(done));
   }
-  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override {
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, runtime::AnswerDone done) override {
     return node_->ChangeConfiguration(change, std::move(done));
   }
-  absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override {
+  absl::StatusOr<RequestId> TransferLeadership(NodeId target, runtime::AnswerDone done) override {
     return node_->TransferLeadership(target, std::move(done));
   }
   void ReclaimLogSpace() override { node_->ReclaimLogSpace(); }
-  Headway headway() const override { return node_->headway(); }
+  runtime::Headway headway() const override { return node_->headway(); }
   const State& state() const override { return node_->state(); }
 
  private:
@@ -70,7 +70,7 @@ class HeldRenewals final : public Consensus {
 
   const KvMachine& machine_;
   const ServiceOptions& options_;
-  Consensus* node_ = nullptr;
+  runtime::Consensus* node_ = nullptr;
   Term term_ = 0;  // The next two members belong to this term.
   // Holds the leases whose renewals have not been proposed yet, or have been refused.
   absl::btree_set<int64_t> unlogged_;
@@ -78,6 +78,6 @@ class HeldRenewals final : public Consensus {
   uint64_t last_number_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_HELD_RENEWALS_H_

@@ -16,7 +16,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 const unsigned char* Bytes(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
@@ -210,4 +210,4 @@ std::optional<Jwt::Claims> Jwt::Verify(std::string_view token, int64_t now_secon
   return ReadClaims(nlohmann::json::parse(*body, nullptr, /*allow_exceptions=*/false), now_seconds);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

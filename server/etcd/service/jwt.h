@@ -17,7 +17,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Jwt {
  public:
@@ -65,6 +65,6 @@ class Jwt {
   std::unique_ptr<EVP_PKEY, End> key_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_JWT_H_

@@ -14,7 +14,7 @@
 
 #include "absl/strings/escaping.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 struct Pair {
@@ -130,4 +130,4 @@ TEST(JwtTest, ThePublicKeyMayBeACertificateAndMustMatch) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,7 +11,7 @@
 #include "server/etcd/service/range_stream.h"
 #include "server/etcd/service/request_checks.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::RangeRequest;
@@ -101,10 +101,12 @@ void KvService::Range(std::string_view bytes, Call call) {
   Admit<RangeRequest>(std::move(request), bytes.size(), is_serializable, call);
 }
 
-template <typename Request>
-void KvService::Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call) {
+template <typename runtime::Request>
+void KvService::Admit(std::shared_ptr<const runtime::Request> request, size_t bytes, bool is_serializable,
+                      const Call& call) {
   const bool is_local = is_serializable && context_.reads.caught_up();
-  auto start = [this, request = std::move(request), is_local, call = call](const AdmissionQueue::Turn& turn) mutable {
+  auto start = [this, request = std::move(request), is_local,
+                call = call](const runtime::AdmissionQueue::Turn& turn) mutable {
     kvsm::Asker asker = context_.access.Of(*call);
     if (is_local) return Read(request, asker, call, turn);
     context_.reads.Await([this, request = std::move(request), asker = std::move(asker), call = std::move(call),
@@ -113,15 +115,15 @@ void KvService::Admit(std::shared_ptr<const Request> request, size_t bytes, bool
       Read(request, asker, call, turn);
     });
   };
-  AdmissionQueue& queue = is_local ? local_reads_ : fresh_reads_;
+  runtime::AdmissionQueue& queue = is_local ? local_reads_ : fresh_reads_;
   if (queue.lacks_idle_latency() && context_.consensus != nullptr)
     queue.SetIdleLatency(context_.consensus->headway().latency_micros);
   AdmitCall(queue, context_.options, call, bytes, std::move(start));
 }
 
-template <typename Request>
-void KvService::Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
-                     const AdmissionQueue::Turn& turn) {
+template <typename runtime::Request>
+void KvService::Read(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asked, const Call& call,
+                     const runtime::AdmissionQueue::Turn& turn) {
   if (call->ended()) return turn->Finish(/*is_delivered=*/false);
   call->OnExecute();
   if (context_.keys().is_in_memory()) return Answer(request, asked, call, turn);
@@ -129,9 +131,9 @@ void KvService::Read(const std::shared_ptr<const Request>& request, const kvsm::
   if (!context_.prefetcher.Await(*request, answer)) answer();
 }
 
-template <typename Request>
-void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
-                       const AdmissionQueue::Turn& turn) {
+template <typename runtime::Request>
+void KvService::Answer(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asked,
+                       const Call& call, const runtime::AdmissionQueue::Turn& turn) {
   if (call->ended()) return turn->Finish(/*is_delivered=*/false);
   // Whoever was nobody to an older state may be known by now.
   const kvsm::Asker asker = asked.kind == kvsm::Asker::Kind::kNobody ? context_.access.Of(*call) : asked;
@@ -174,14 +176,14 @@ void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm
   });
 }
 
-template <typename Request>
-void KvService::AnswerOnceDrained(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker,
+template <typename runtime::Request>
+void KvService::AnswerOnceDrained(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asker,
                                   const Call& call) {
   context_.responses.AwaitConnection(call, [=, this] { Answer(request, asker, call, /*turn=*/nullptr); });
 }
 
-template <typename Request>
-void KvService::AnswerAtLength(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker,
+template <typename runtime::Request>
+void KvService::AnswerAtLength(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asker,
                                const Call& call) {
   const std::shared_ptr<kvsm::Machine>& keys = context_.machine.state();
   // The read pins its revision only once its turn has come. If it then pins too much history, it begins again.
@@ -215,11 +217,11 @@ void KvService::Reply(kvsm::Query& query, Draft draft, const Call& call) {
 // ---- Writes.
 
 void KvService::Write(CommandKind kind, std::string_view bytes, Call call, size_t reply_bytes,
-                      std::shared_ptr<MemoryCharge> reply_room) {
+                      std::shared_ptr<runtime::MemoryCharge> reply_room) {
   context_.submitter.SubmitFor(
       call, context_.access.Of(*call), kind, bytes,
       [this, kind, call, reply_room = std::move(reply_room)](const RpcStatus& status, const kvsm::Reply& reply,
-                                                             const SharedBytes& kept) {
+                                                             const runtime::SharedBytes& kept) {
         if (reply_room != nullptr) reply_room->Release();
         if (!status.ok()) return call->Finish(status);
         if (reply.body.size() > context_.options.Threshold(kvsm::Encoded::kPieceBytes)) {
@@ -266,7 +268,7 @@ void KvService::WriteTxn(const std::shared_ptr<const TxnRequest>& request, std::
   if (WriteAndReadLater(context_, request, call, reply_bytes)) return;
   if (reply_bytes <= context_.responses.small_bytes()) return Write(CommandKind::kTxn, bytes, call, reply_bytes);
   // A reservation that took more of the account would leave too little room for the reply itself.
-  const size_t room_bytes = std::min(reply_bytes, context_.options.memory->scale(Account::kResponses) / 4);
+  const size_t room_bytes = std::min(reply_bytes, context_.options.memory->scale(runtime::Account::kResponses) / 4);
   context_.large_txns.Await(call, bytes, room_bytes, [this, call, reply_bytes](std::string_view kept, auto room) {
     Write(CommandKind::kTxn, kept, call, reply_bytes, std::move(room));
   });
@@ -277,4 +279,4 @@ void KvService::Compact(std::string_view bytes, Call call) {
   if (ParseRequest(bytes, request, *call)) Write(CommandKind::kCompact, bytes, std::move(call));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

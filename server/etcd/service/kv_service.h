@@ -17,13 +17,13 @@
 #include "server/etcd/service/cluster_versions.h"
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class KvService {
  public:
   KvService(ServiceContext& context, ClusterVersions& versions) : context_(context), versions_(versions) {}
   void Register(ServiceMethods& methods);
-  std::array<const AdmissionQueue*, 2> queues() const { return {&local_reads_, &fresh_reads_}; }
+  std::array<const runtime::AdmissionQueue*, 2> queues() const { return {&local_reads_, &fresh_reads_}; }
 
  private:
   using Call = std::shared_ptr<ServiceCall>;
@@ -35,36 +35,38 @@ class KvService {
   void Compact(std::string_view bytes, Call call);
 
   // Answers a read when its turn has come and, unless it is serializable, the state is fresh. `bytes` is its size.
-  template <typename Request>
-  void Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call);
+  template <typename runtime::Request>
+  void Admit(std::shared_ptr<const runtime::Request> request, size_t bytes, bool is_serializable, const Call& call);
   // From the state as it is now. `request`: a RangeRequest, or a TxnRequest that only reads.
-  template <typename Request>
-  void Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
-            const AdmissionQueue::Turn& turn);
+  template <typename runtime::Request>
+  void Read(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asked, const Call& call,
+            const runtime::AdmissionQueue::Turn& turn);
   // The same, once what it looks up is at hand.
-  template <typename Request>
-  void Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
-              const AdmissionQueue::Turn& turn);
+  template <typename runtime::Request>
+  void Answer(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asked, const Call& call,
+              const runtime::AdmissionQueue::Turn& turn);
   // Calls Answer when the client has read enough of its other responses. Meanwhile the read holds no turn.
-  template <typename Request>
-  void AnswerOnceDrained(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker, const Call& call);
+  template <typename runtime::Request>
+  void AnswerOnceDrained(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asker,
+                         const Call& call);
   // Begins a read again that has turned out to be long or large.
-  template <typename Request>
-  void AnswerAtLength(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker, const Call& call);
+  template <typename runtime::Request>
+  void AnswerAtLength(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asker,
+                      const Call& call);
   void Reply(kvsm::Query& query, Draft draft, const Call& call);
   void WriteTxn(const std::shared_ptr<const etcdserverpb::TxnRequest>& request, std::string_view bytes, Call call);
   void Write(kvsm::CommandKind kind, std::string_view bytes, Call call, size_t reply_bytes = 0,
-             std::shared_ptr<MemoryCharge> reply_room = nullptr);
+             std::shared_ptr<runtime::MemoryCharge> reply_room = nullptr);
 
   ServiceContext& context_;
   ClusterVersions& versions_;
   // A read keeps its turn while it waits for a ReadIndex round or for the thread, until it turns out to be long.
   // Serializable reads have their own queue, so that they are served without a leader.
-  AdmissionQueue local_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
-  AdmissionQueue fresh_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
+  runtime::AdmissionQueue local_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
+  runtime::AdmissionQueue fresh_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
   etcdserverpb::PutRequest put_;  // Kept for its space.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_KV_SERVICE_H_

@@ -9,7 +9,7 @@
 #include "kvsm/errors.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::Error;
@@ -493,4 +493,4 @@ TEST_F(KvServiceTest, ALeaseLastsLongerWhileNobodyLeads) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

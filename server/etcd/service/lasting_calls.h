@@ -9,7 +9,7 @@
 
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class LastingCalls {
  public:
@@ -51,6 +51,6 @@ class LastingCalls {
   size_t open_count_ = 0;  // This many calls were open when the ended ones were last removed.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_LASTING_CALLS_H_

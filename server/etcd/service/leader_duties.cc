@@ -3,7 +3,7 @@
 #include "kvsm/command.h"
 #include "kvsm/znodes/state.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // While a lease or session exists, the log's last timestamp is renewed once it is this old.
@@ -89,9 +89,10 @@ void LeaderDuties::Expire(int64_t log_millis, std::function<void(bool is_applied
       done(is_applied);
     }));
   };
-  SharedBytes command(kvsm::EncodeCommand(kvsm::CommandKind::kExpireLeases, log_millis, ""));
-  const AnswerDone answered = lifetime_.Guard([finish](const Answer& answer) { finish(answer.ok()); });
+  runtime::SharedBytes command(kvsm::EncodeCommand(kvsm::CommandKind::kExpireLeases, log_millis, ""));
+  const runtime::AnswerDone answered =
+      lifetime_.Guard([finish](const runtime::Answer& answer) { finish(answer.ok()); });
   if (!consensus_->Propose(std::move(command), answered).ok()) finish(false);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

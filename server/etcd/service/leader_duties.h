@@ -20,16 +20,17 @@
 #include "server/etcd/service/held_renewals.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class LeaderDuties {
  public:
   // A leader looks for expired leases this often.
   static constexpr int64_t kTickMicros = 250'000;
 
-  LeaderDuties(Scheduler& scheduler, const KvMachine& machine, LogClock& log_clock, HeldRenewals& renewals)
+  LeaderDuties(runtime::Scheduler& scheduler, const KvMachine& machine, runtime::LogClock& log_clock,
+               HeldRenewals& renewals)
       : scheduler_(scheduler), machine_(machine), log_clock_(log_clock), renewals_(renewals), tick_(scheduler) {}
-  void Attach(Consensus& consensus) { consensus_ = &consensus; }
+  void Attach(runtime::Consensus& consensus) { consensus_ = &consensus; }
 
   // Returns true if this node is the leader and has applied all entries of earlier terms.
   bool has_begun() const { return consensus_ != nullptr && log_clock_.is_running(consensus_->state()); }
@@ -49,20 +50,20 @@ class LeaderDuties {
   void Expire(int64_t log_millis, std::function<void(bool is_applied)> done);
   bool NeedsExtension() const;
 
-  Scheduler& scheduler_;
+  runtime::Scheduler& scheduler_;
   const KvMachine& machine_;
-  LogClock& log_clock_;
+  runtime::LogClock& log_clock_;
   HeldRenewals& renewals_;
-  Consensus* consensus_ = nullptr;
+  runtime::Consensus* consensus_ = nullptr;
   std::function<void()> begun_;
   Term term_ = 0;            // Holds the term in which this node leads, or 0 if it does not lead.
   bool expiring_ = false;    // The flag is set while a command that expires leases is in flight.
   Index commit_index_ = 0;   // The commit index has had this value, with entries beyond it,
   int64_t stuck_ticks_ = 0;  // for this many ticks.
-  Timer tick_;
-  Lifetime lifetime_;
+  runtime::Timer tick_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_

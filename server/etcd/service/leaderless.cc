@@ -6,7 +6,7 @@
 
 #include "server/common/patience.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // etcd ends its streams after as many.
@@ -71,4 +71,4 @@ void Leaderless::Poll() {
   if (has_given_up_) streams_.FinishUpTo(INT64_MAX, StatusOf(kvsm::Error::kNoLeader));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

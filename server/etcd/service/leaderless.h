@@ -12,7 +12,7 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/lasting_calls.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Leaderless {
  public:
@@ -43,9 +43,9 @@ class Leaderless {
   // This counts the intervals of the polls, so that a pause of the whole process is not held against the others.
   int64_t leaderless_micros_ = 0;
   bool has_given_up_ = true;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_LEADERLESS_H_

@@ -10,7 +10,7 @@
 
 #include "kvsm/machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class LeaseIds {
  public:
@@ -30,6 +30,6 @@ class LeaseIds {
   uint64_t drawn_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_LEASE_IDS_H_

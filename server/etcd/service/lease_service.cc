@@ -6,7 +6,7 @@
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/permission.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using kvsm::CommandKind;
 
@@ -134,7 +134,7 @@ void LeaseService::Grant(std::string_view bytes, Call call) {
   if (request.id() == 0) request.set_id(context_.lease_ids.Next());
   const int64_t begin = context_.clock.ReadMonotonic().micros;
   const auto told = [this, call, begin, id = request.id()](const RpcStatus& status, const kvsm::Reply& reply,
-                                                           const SharedBytes&) {
+                                                           const runtime::SharedBytes&) {
     if (!status.ok()) return call->Finish(status);
     if (context_.clock.ReadMonotonic().micros - begin >= kLateAnswerMicros) Enqueue({id});
     call->Reply(reply.revision, reply.body);
@@ -146,11 +146,12 @@ void LeaseService::Grant(std::string_view bytes, Call call) {
 void LeaseService::Revoke(std::string_view bytes, Call call) {
   etcdserverpb::LeaseRevokeRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kLeaseRevoke, bytes,
-                               [this, call](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
-                                 if (!status.ok()) return call->Finish(status);
-                                 call->Reply(reply.revision);
-                               });
+  context_.submitter.SubmitFor(
+      call, context_.access.Of(*call), CommandKind::kLeaseRevoke, bytes,
+      [this, call](const RpcStatus& status, const kvsm::Reply& reply, const runtime::SharedBytes&) {
+        if (!status.ok()) return call->Finish(status);
+        call->Reply(reply.revision);
+      });
 }
 
 void LeaseService::TimeToLive(std::string_view bytes, Call call) {
@@ -246,4 +247,4 @@ void LeaseService::Reply(const Renewal& renewal, int64_t revision, int64_t ttl_s
   if (--keeper.open == 0 && keeper.half_closed) keeper.call->Finish({});
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "runtime/lifetime.h"
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class LeaseService {
  public:
@@ -54,10 +54,10 @@ class LeaseService {
   ServiceContext& context_;
   using Kept = std::vector<Renewal>;
   Kept keep_;  // For the next command.
-  Timer flush_;
-  Lifetime lifetime_;
+  runtime::Timer flush_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_LEASE_SERVICE_H_

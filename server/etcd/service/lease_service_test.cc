@@ -9,7 +9,7 @@
 #include "kvsm/api/lease.pb.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 TEST(RenewalTest, OutlastsAnElection) {
@@ -123,14 +123,14 @@ TEST_P(HeldRenewalTest, KeepsALeaseOnDisksThatAreSlowerThanItsTtl) {
 TEST_P(HeldRenewalTest, KeepsALeaseThroughATransferThatFails) {
   Begin();
   const uint32_t silent = 6 - leader - cluster.Other(leader);
-  Driver& driver = cluster.cluster().driver(leader);
+  runtime::Driver& driver = cluster.cluster().driver(leader);
   // The transfer ends at various moments between two of the leader's ticks, when the lease is overdue.
   for (int64_t offset = 0; offset < kSecond / 4; offset += kSecond / 300) {
     cluster.cluster().cut_off = {};
     cluster.clock().Advance(2 * kSecond - cluster.clock().now_micros() % kSecond);
     ASSERT_NO_FATAL_FAILURE(Grant(1));
     cluster.clock().Advance(kSecond / 2);
-    const auto transfer = driver.TransferLeadership(NodeId{silent}, [](const Answer&) {});
+    const auto transfer = driver.TransferLeadership(NodeId{silent}, [](const runtime::Answer&) {});
     ASSERT_TRUE(transfer.ok());
     cluster.cluster().cut_off = {silent};
     const auto stream = Renew();
@@ -153,7 +153,7 @@ TEST_P(HeldRenewalTest, KeepsALeaseWhileTheLeaderHasRoomOnlyForSmallerCommands) 
   bool is_crowded = true;
   const std::function<void()> crowd = [&] {
     if (!is_crowded) return;
-    const auto again = [&crowd](const Answer&) { crowd(); };
+    const auto again = [&crowd](const runtime::Answer&) { crowd(); };
     ASSERT_TRUE(cluster.cluster().driver(leader).Read(std::string(kBytesMax - 8, 'x'), {}, again).ok());
   };
   cluster.clock().Advance(kSecond / 4);
@@ -192,4 +192,4 @@ TEST(TimeToLiveTest, TheListOfKeysObeysTheResponseLimit) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

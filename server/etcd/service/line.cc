@@ -9,7 +9,7 @@
 #include "kvsm/api/lease.pb.h"
 #include "server/etcd/service/line_search.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::Compare;
@@ -375,4 +375,4 @@ void Line::Waiter::End(const RpcStatus& status) {
   line_.waiters_.erase(number_);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -27,7 +27,7 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/watch_hub.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A place in a line.
 struct Place {
@@ -75,9 +75,9 @@ class Line {
   uint64_t last_waiter_ = 0;
   bool dismisses_ = false;
   const std::shared_ptr<void> presence_ = std::make_shared<bool>();  // Each Waiter has a copy of this pointer.
-  Timer look_;                                                       // For calls that have ended.
+  runtime::Timer look_;                                              // For calls that have ended.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_LINE_H_

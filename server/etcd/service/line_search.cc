@@ -5,7 +5,7 @@
 #include "kvsm/cache_misses.h"
 #include "kvsm/range_request.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 bool CanRead(const kvsm::Machine& keys, kvsm::Revision at) {
@@ -59,4 +59,4 @@ std::optional<mvccpb::KeyValue> LineSearch::Complete(const kvsm::Machine& keys, 
   return pair;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class LineSearch {
  public:
@@ -53,6 +53,6 @@ class LineSearch {
   Progress progress_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_LINE_SEARCH_H_

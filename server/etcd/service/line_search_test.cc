@@ -11,7 +11,7 @@
 #include "kvsm/command.h"
 #include "kvsm/memory/memory_engine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using Found = std::optional<mvccpb::KeyValue>;
@@ -114,4 +114,4 @@ TEST_F(LineSearchTest, FindsAFirstThatWasCreatedBehindTheScan) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

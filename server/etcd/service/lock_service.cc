@@ -8,7 +8,7 @@
 #include "server/etcd/service/composed_response.h"
 #include "server/etcd/service/line_search.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::Compare;
@@ -289,4 +289,4 @@ void LockService::Resign(std::string_view bytes, Call call) {
                                });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

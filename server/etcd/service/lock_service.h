@@ -10,7 +10,7 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/line.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class LockService {
  public:
@@ -35,6 +35,6 @@ class LockService {
   Line line_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_LOCK_SERVICE_H_

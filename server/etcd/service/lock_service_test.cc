@@ -14,7 +14,7 @@
 #include "kvsm/memory/memory_engine.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class LockServiceTest : public testing::Test {
@@ -425,4 +425,4 @@ TEST_F(LockServiceTest, AMemberThatStopsTakesItsWaitersOutOfTheirLines) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

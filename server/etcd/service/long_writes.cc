@@ -9,7 +9,7 @@
 #include "kvsm/cache_misses.h"
 #include "kvsm/deferred_ranges.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // A reply counts as having this size if it takes more than kEstimateUnits of work to read, or the disk.
@@ -24,7 +24,7 @@ struct LongWrite {
   std::shared_ptr<void> reader;  // This is the result of Quota::AddYieldingReader.
   kvsm::CommandKind kind = kvsm::CommandKind::kTxn;
   kvsm::Reply reply;
-  SharedBytes kept;  // Owns the bytes that `reply.body` points to.
+  runtime::SharedBytes kept;  // Owns the bytes that `reply.body` points to.
   std::optional<kvsm::WriteResponse> response;
   bool is_responding = false;
 };
@@ -127,8 +127,8 @@ size_t EstimateReplyBytes(ServiceContext& context, const etcdserverpb::TxnReques
   return is_known ? bytes : std::max(bytes, kLargeReplyBytes);
 }
 
-void ReplyInSlices(ServiceContext& context, kvsm::CommandKind kind, const kvsm::Reply& reply, const SharedBytes& kept,
-                   const std::shared_ptr<ServiceCall>& call) {
+void ReplyInSlices(ServiceContext& context, kvsm::CommandKind kind, const kvsm::Reply& reply,
+                   const runtime::SharedBytes& kept, const std::shared_ptr<ServiceCall>& call) {
   const auto write = std::make_shared<LongWrite>();
   write->call = call;
   write->kind = kind;
@@ -148,7 +148,8 @@ bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcd
   write->request = request;
   // Pin the current revision now, so that the response can still be read if a compaction directly follows the write.
   Pin(context, *write, context.keys().revision());
-  const auto written = [&context, write](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& kept) {
+  const auto written = [&context, write](const RpcStatus& status, const kvsm::Reply& reply,
+                                         const runtime::SharedBytes& kept) {
     if (!status.ok()) return write->call->Finish(status);
     write->reply = reply;
     write->kept = kept;
@@ -163,4 +164,4 @@ bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcd
   return true;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

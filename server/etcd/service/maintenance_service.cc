@@ -10,7 +10,7 @@
 #include "server/etcd/service/member_id.h"
 #include "server/etcd/service/snapshot_stream.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::CommandKind;
@@ -163,7 +163,7 @@ void MaintenanceService::MoveLeader(std::string_view bytes, Call call) {
   const State& state = context_.consensus->state();
   if (!state.configuration().voters.contains(target)) return Refuse(*call, Error::kBadLeaderTransferee);
   if (target == state.id) return call->Reply(0);
-  const auto asked = context_.consensus->TransferLeadership(target, [this, call](const Answer& answer) {
+  const auto asked = context_.consensus->TransferLeadership(target, [this, call](const runtime::Answer& answer) {
     if (answer.status.ok()) return call->Reply(0);
     const bool bad = answer.reason == effect::Reason::kInvalidTarget;
     Refuse(*call, bad ? Error::kBadLeaderTransferee : Error::kTimeout);
@@ -188,4 +188,4 @@ void MaintenanceService::Register(ServiceMethods& methods) {
               }));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,7 +11,7 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/leaderless.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class MaintenanceService {
  public:
@@ -37,6 +37,6 @@ class MaintenanceService {
   const Leaderless& leaderless_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_MAINTENANCE_SERVICE_H_

@@ -10,7 +10,7 @@
 #include "core/types.h"
 #include "kvsm/members.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 constexpr NodeId NodeOf(uint64_t member) { return {kvsm::NumberOf(member), kvsm::IncarnationOf(member)}; }
 constexpr uint64_t MemberOf(NodeId node) { return kvsm::MemberId(node.number, node.incarnation); }
@@ -27,6 +27,6 @@ constexpr uint64_t NewMemberId(uint32_t number, uint64_t random) {
   return kvsm::MemberId(number, rank << kRandomBits | static_cast<uint32_t>(random >> (64 - kRandomBits)));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_MEMBER_ID_H_

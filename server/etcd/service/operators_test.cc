@@ -16,7 +16,7 @@
 #include "server/etcd/service/member_id.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class OperatorsTest : public testing::Test {
@@ -43,8 +43,8 @@ class OperatorsTest : public testing::Test {
     etcdserverpb::PutResponse response;
     ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &response).ok());
   }
-  template <typename Response, typename Request>
-  RpcStatus Ask(uint32_t node, const std::string& method, const Request& request, Response* response) {
+  template <typename Response, typename runtime::Request>
+  RpcStatus Ask(uint32_t node, const std::string& method, const runtime::Request& request, Response* response) {
     return cluster.Call(node, "/etcdserverpb." + method, request, response);
   }
   // "1:node1 2:node2 3:node3 4:(learner)".
@@ -68,8 +68,9 @@ class OperatorsTest : public testing::Test {
   }
   const Configuration& ConfigurationOf(uint32_t node) { return cluster.cluster().driver(node).state().configuration(); }
   // Ends the leader at the moment at which it has the change in its table and not in its log's configuration.
-  template <typename Request>
-  void KillBetween(const std::string& method, const Request& request, const std::function<bool()>& is_in_table) {
+  template <typename runtime::Request>
+  void KillBetween(const std::string& method, const runtime::Request& request,
+                   const std::function<bool()>& is_in_table) {
     const Configuration before = ConfigurationOf(leader);
     cluster.Begin(leader, "/etcdserverpb.Cluster/" + method)->Write(request.SerializeAsString());
     ASSERT_TRUE(cluster.clock().RunUntil(is_in_table, 5'000'000));
@@ -98,15 +99,15 @@ class OperatorsTest : public testing::Test {
     EXPECT_EQ(last.size(), 32u) << "the sum";
     EXPECT_TRUE(stream.status()->ok());
     EXPECT_EQ(backup.size() % 512, 0u) << "etcd's clients want whole blocks";
-    std::unique_ptr<SnapshotSource> source;
+    std::unique_ptr<runtime::SnapshotSource> source;
     if (BboltReader::IsOne(backup)) {
       source = *EtcdState::Open(std::move(backup));
     } else {
-      backup.resize(LoadLittle<uint64_t>(backup.data() + backup.size() - sizeof(uint64_t)));
-      source = std::make_unique<TextSource>(std::move(backup));
+      backup.resize(runtime::LoadLittle<uint64_t>(backup.data() + backup.size() - sizeof(uint64_t)));
+      source = std::make_unique<runtime::TextSource>(std::move(backup));
     }
     kvsm::ImageReader reader(std::make_unique<kvsm::MemoryEngine>());
-    EXPECT_TRUE(reader.Take(*ReadToEnd(*source)).ok());
+    EXPECT_TRUE(reader.Take(*runtime::ReadToEnd(*source)).ok());
     auto restored = reader.Finish();
     EXPECT_TRUE(restored.ok()) << restored.status();
     return restored.ok() ? *std::move(restored) : nullptr;
@@ -530,4 +531,4 @@ TEST_F(OperatorsTest, ASecondMemberThatStartsLateIsNotTakenBack) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

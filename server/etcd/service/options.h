@@ -15,9 +15,12 @@
 #include "server/etcd/service/service_observer.h"
 
 namespace lockstep::runtime {
+class MemoryBudget;
+}  // namespace lockstep::runtime
+
+namespace lockstep::server {
 
 class Jwt;
-class MemoryBudget;
 
 // Returns the unit of the times that have nothing to do with tolerating silence: polls, retries and target latencies.
 // They shrink with a short election timeout, but a patient cluster must not be a sluggish one.
@@ -59,12 +62,12 @@ struct ServiceOptions {
   uint64_t response_bytes_max = 1 << 30;
   // The services share this budget with their transports. Without one, they have their own, which follows from
   // `response_bytes_max` and `watch_bytes_max`.
-  std::shared_ptr<MemoryBudget> memory;
+  std::shared_ptr<runtime::MemoryBudget> memory;
   uint64_t cache_bytes = 0;  // The storage engine takes this much memory beside what the quota counts.
 
   int64_t lease_ttl_min_seconds = 2;
   // Users. Without `entropy`, for passwords' salts and for tokens, there are none.
-  Entropy* entropy = nullptr;
+  runtime::Entropy* entropy = nullptr;
   int bcrypt_cost = 10;
   int64_t token_ttl_millis = 300'000;    // Of a token that is not used.
   bool certificates_name_users = false;  // A client without a token is who its certificate says.
@@ -110,6 +113,6 @@ struct ServiceOptions {
   bool backups_are_images = false;  // Snapshots are made in our own form instead of etcd's.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_OPTIONS_H_

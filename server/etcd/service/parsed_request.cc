@@ -8,7 +8,7 @@
 #include "kvsm/parse.h"
 #include "server/etcd/service/errors.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using google::protobuf::Descriptor;
@@ -38,7 +38,7 @@ bool CountFields(const Descriptor& type, std::string_view message, int depth, si
 
 }  // namespace
 
-RpcStatus EstimateParsedBytes(const Descriptor& type, std::string_view request, const MemoryBudget& memory,
+RpcStatus EstimateParsedBytes(const Descriptor& type, std::string_view request, const runtime::MemoryBudget& memory,
                               size_t& bytes) {
   bytes = 0;
   if (request.size() / 2 * kParsedFieldBytes <= kUnreservedBytes) return {};
@@ -47,12 +47,12 @@ RpcStatus EstimateParsedBytes(const Descriptor& type, std::string_view request, 
   if (fields * kParsedFieldBytes > kUnreservedBytes) bytes = fields * kParsedFieldBytes;
   // A parsed request may have to take its memory from the floors of the other accounts.
   constexpr size_t kPoolDivisor = 12;
-  const MemoryLimits& limits = memory.limits();
+  const runtime::MemoryLimits& limits = memory.limits();
   const size_t bytes_max =
-      std::max(std::min(limits.caps[Account::kWork], limits.total_bytes / kPoolDivisor), kParsedBytesMin);
+      std::max(std::min(limits.caps[runtime::Account::kWork], limits.total_bytes / kPoolDivisor), kParsedBytesMin);
   if (bytes <= bytes_max) return {};
   return Explained(kvsm::Error::kRequestTooLarge, absl::StrCat("it has more than ", bytes_max / kParsedFieldBytes,
                                                                " fields; split it, or give the member more memory"));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

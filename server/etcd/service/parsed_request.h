@@ -10,13 +10,13 @@
 #include "runtime/limits/memory_budget.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Sets `bytes` to the memory that must be reserved for parsing `request` as a `type`. A request with few fields needs
 // none. Returns an error if the request can never fit into `memory`.
 RpcStatus EstimateParsedBytes(const google::protobuf::Descriptor& type, std::string_view request,
-                              const MemoryBudget& memory, size_t& bytes);
+                              const runtime::MemoryBudget& memory, size_t& bytes);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_PARSED_REQUEST_H_

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <memory>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kPasswordBytesMax = 72;
@@ -58,4 +58,4 @@ bool IsPassword(const std::string& password, const std::string& hash) {
   return mine.size() == hash.size() && CRYPTO_memcmp(mine.data(), hash.data(), hash.size()) == 0;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 inline constexpr int kBcryptCostMin = 4;
 inline constexpr int kBcryptCostMax = 31;
@@ -25,6 +25,6 @@ bool IsPassword(const std::string& password, const std::string& hash);
 // Returns true if `text` has the form of a bcrypt hash.
 bool IsBcryptHash(const std::string& text);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_PASSWORDS_H_

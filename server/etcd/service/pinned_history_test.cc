@@ -12,7 +12,7 @@
 #include "runtime/limits/memory_budget.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int kMegabyte = 1'000'000;
@@ -21,10 +21,10 @@ constexpr int kStoredKeys = 300;
 // The member has a pool of 90 MB, so its quota is 30 MB, and its data and history may take 45.
 class PinnedHistoryTest : public testing::Test {
  protected:
-  void Start(size_t responses_cap = MemoryLimits::kNone) {
-    MemoryLimits limits{.total_bytes = 90 * kMegabyte};
-    limits.caps[Account::kResponses] = responses_cap;
-    memory_ = cluster_.options.memory = std::make_shared<MemoryBudget>(cluster_.clock(), limits);
+  void Start(size_t responses_cap = runtime::MemoryLimits::kNone) {
+    runtime::MemoryLimits limits{.total_bytes = 90 * kMegabyte};
+    limits.caps[runtime::Account::kResponses] = responses_cap;
+    memory_ = cluster_.options.memory = std::make_shared<runtime::MemoryBudget>(cluster_.clock(), limits);
     cluster_.options.quota_follows_memory = true;
     cluster_.options.slice = 100;
     cluster_.StartAll();
@@ -61,7 +61,7 @@ class PinnedHistoryTest : public testing::Test {
   }
 
   ServiceCluster cluster_{1};
-  std::shared_ptr<MemoryBudget> memory_;
+  std::shared_ptr<runtime::MemoryBudget> memory_;
   etcdserverpb::RangeRequest all_;
 };
 
@@ -72,10 +72,10 @@ TEST_F(PinnedHistoryTest, HistoryIsChargedForAsLongAsItIsPinned) {
   Churn(10);
   cluster_.clock().Advance(10'000'000);
   EXPECT_LT(cluster_.keys(1).bytes(), 5 * kMegabyte);
-  EXPECT_GT(memory_->used(Account::kData), 13U * kMegabyte);
+  EXPECT_GT(memory_->used(runtime::Account::kData), 13U * kMegabyte);
   cluster_.mutable_keys(1).Unpin(pinned);
   cluster_.clock().Advance(1'000'000);
-  EXPECT_LT(memory_->used(Account::kData), 5U * kMegabyte);
+  EXPECT_LT(memory_->used(runtime::Account::kData), 5U * kMegabyte);
 }
 
 TEST_F(PinnedHistoryTest, AStreamIsEndedAndCountedOnlyOnceItsHistoryTakesTheMemoryForData) {
@@ -104,4 +104,4 @@ TEST_F(PinnedHistoryTest, ListsThatWaitForMemoryBeginAgainInsteadOfPinningWithou
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -26,7 +26,7 @@ int64_t LowestRevisionOf(Term term) {
 // RaisedCopy writes the image of a state that is compacted at a higher revision.
 class RaisedCopy final : private kvsm::ImageParser::Handler {
  public:
-  RaisedCopy(runtime::KvMachine& store, int64_t revision) : revision_(revision) {
+  RaisedCopy(server::KvMachine& store, int64_t revision) : revision_(revision) {
     kvsm::ImageParser parser(*this);
     const std::unique_ptr<runtime::SnapshotSource> source = store.Freeze();
     for (std::string piece; !(piece = source->Read(1 << 20).value()).empty();) LOCKSTEP_CHECK(parser.Take(piece).ok());
@@ -90,7 +90,7 @@ class PlainStore final : public runtime::StateMachine {
   void OnRestored() override { store_.OnRestored(); }
 
  private:
-  runtime::KvMachine store_;
+  server::KvMachine store_;
 };
 
 }  // namespace

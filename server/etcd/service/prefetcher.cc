@@ -2,7 +2,7 @@
 
 #include <iterator>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 bool Prefetcher::Await(std::vector<kvsm::WantedKey> keys, const std::function<void()>& done) {
   std::erase_if(keys, [this](const kvsm::WantedKey& wanted) { return machine_.state()->IsAtHand(wanted); });
@@ -23,4 +23,4 @@ void Prefetcher::Begin() {
                     }));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

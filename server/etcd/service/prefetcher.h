@@ -15,7 +15,7 @@
 #include "server/etcd/service/options.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Prefetcher {
  public:
@@ -40,9 +40,9 @@ class Prefetcher {
   std::vector<kvsm::WantedKey> keys_;  // Collects the keys of the next batch.
   std::vector<std::function<void()>> waiting_;
   bool is_reading_ = false;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_PREFETCHER_H_

@@ -7,7 +7,7 @@
 #include "kvsm/znodes/state.h"
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // This much metadata does not count, so that an operator can manage a store that is full of keys.
@@ -37,7 +37,7 @@ Quota::Quota(ServiceContext& context)
       capacities_(context),
       capacities_timer_(context.scheduler),
       cache_bytes_(context.options.cache_bytes),
-      data_(context.options.memory, Account::kData) {}
+      data_(context.options.memory, runtime::Account::kData) {}
 
 int64_t Quota::MetadataBytes() const {
   const kvsm::Machine& keys = context_.keys();
@@ -126,7 +126,7 @@ bool Quota::Reserve(const std::shared_ptr<RpcControl>& call, int64_t bytes, int6
 
 std::shared_ptr<void> Quota::AddReader(Abort abort) {
   return AddYieldingReader([memory = context_.options.memory, abort = std::move(abort)] {
-    memory->Count(MemoryStrike::kEviction, Account::kData);
+    memory->Count(runtime::MemoryStrike::kEviction, runtime::Account::kData);
     abort(StatusOf(kvsm::Error::kCompacted));
   });
 }
@@ -140,9 +140,9 @@ std::shared_ptr<void> Quota::AddYieldingReader(std::function<void()> release) {
 }
 
 int64_t Quota::HeldBytesMax() const {
-  const MemoryLimits& limits = context_.options.memory->limits();
+  const runtime::MemoryLimits& limits = context_.options.memory->limits();
   // The largest response is half of what the data leaves, so more history would make ordinary lists too large.
-  if (limits.total_bytes != MemoryLimits::kNone) return static_cast<int64_t>(limits.total_bytes / 2);
+  if (limits.total_bytes != runtime::MemoryLimits::kNone) return static_cast<int64_t>(limits.total_bytes / 2);
   if (context_.options.quota_bytes <= 0) return INT64_MAX;
   return std::min(limit(), INT64_MAX - kOverdraftBytes) + kOverdraftBytes;
 }
@@ -208,4 +208,4 @@ void Quota::RaiseAlarm() {
                             [this](const RpcStatus&, const kvsm::Reply&) { is_raising_ = false; });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -17,7 +17,7 @@
 #include "server/etcd/service/capacities.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct ServiceContext;
 
@@ -76,9 +76,9 @@ class Quota {
 
   ServiceContext& context_;
   Capacities capacities_;
-  Timer capacities_timer_;
+  runtime::Timer capacities_timer_;
   uint64_t cache_bytes_;
-  MemoryCharge data_;
+  runtime::MemoryCharge data_;
   std::vector<Write> writes_;
   int64_t write_bytes_ = 0;
   size_t open_writes_ = 0;  // This many writes remained when the ended ones were last removed.
@@ -93,6 +93,6 @@ class Quota {
   bool has_fitted_ = true;  // This member could hold the store when it was last charged.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_QUOTA_H_

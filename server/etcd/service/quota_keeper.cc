@@ -5,7 +5,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/maintenance.pb.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void QuotaKeeper::OnApplied() {
   if (!context_.options.disarms_quota_alarm || context_.options.quota_bytes <= 0) return;
@@ -50,4 +50,4 @@ void QuotaKeeper::Submit(kvsm::CommandKind kind, const std::string& request) {
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

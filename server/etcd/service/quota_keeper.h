@@ -10,7 +10,7 @@
 
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class QuotaKeeper {
  public:
@@ -27,9 +27,9 @@ class QuotaKeeper {
   ServiceContext& context_;
   int64_t least_bytes_ = 0;  // Holds the store's smallest size since this object last made room.
   bool is_submitting_ = false;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_QUOTA_KEEPER_H_

@@ -10,7 +10,7 @@
 #include "kvsm/api/lease.pb.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kMebibyte = 1 << 20;
@@ -157,4 +157,4 @@ TEST_F(QuotaTest, EndsStreamsThatKeepTooMuchCompactedHistory) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -13,7 +13,7 @@
 
 #include "kvsm/engine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 template <typename T>
 class RangeIndex {
@@ -167,6 +167,6 @@ class RangeIndex {
   uint64_t drawn_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_INDEX_H_

@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Generates pseudo-random numbers that are the same in every run.
@@ -49,4 +49,4 @@ TEST(RangeIndexTest, FindsWhatASearchThroughAllFinds) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

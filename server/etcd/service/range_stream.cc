@@ -6,7 +6,7 @@
 #include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/request_checks.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::RangeRequest;
@@ -51,7 +51,7 @@ void RangeStream::AwaitTurn(std::function<void()> run) {
   if (call_->ended()) return;
   awaits_turn_ = true;
   AdmitCall(context_.responses.admission(), context_.options, call_, /*bytes=*/0,
-            lifetime_.Guard([this, run = std::move(run)](const AdmissionQueue::Turn& turn) {
+            lifetime_.Guard([this, run = std::move(run)](const runtime::AdmissionQueue::Turn& turn) {
               awaits_turn_ = false;
               turn_ = turn;
               run();
@@ -76,7 +76,7 @@ void RangeStream::ScheduleStep() {
 
 bool RangeStream::Step(const kvsm::Slice& slice) {
   is_step_scheduled_ = false;
-  AdmissionQueue::Turn turn = std::move(turn_);
+  runtime::AdmissionQueue::Turn turn = std::move(turn_);
   // Pause while too many bytes are unsent. OnProgress resumes the stream once the client has received some data.
   if (query_ == nullptr || call_->unsent_bytes() >= context_.options.Threshold(kUnsentBytesMax)) return false;
   const bool more = query_->Step(slice);
@@ -108,4 +108,4 @@ void RangeStream::Send(kvsm::Encoded pairs, bool is_last) {
   call_->SendBare(std::move(draft));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,7 +11,7 @@
 #include "runtime/lifetime.h"
 #include "server/etcd/service/context.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Each message is an etcdserverpb.RangeStreamResponse. Merged in order, the messages equal the response of KV.Range.
 // All other fields come with the last key-value pair, because Kubernetes stops reading once its page is full.
@@ -41,11 +41,11 @@ class RangeStream final : public RpcStream {
   std::unique_ptr<kvsm::Query> query_;  // The query is null once everything is sent.
   bool is_step_scheduled_ = false;      // The flag keeps Step from being scheduled twice.
   bool awaits_turn_ = false;
-  AdmissionQueue::Turn turn_;
+  runtime::AdmissionQueue::Turn turn_;
   std::shared_ptr<void> reader_;  // This is the result of Quota::AddReader.
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_STREAM_H_

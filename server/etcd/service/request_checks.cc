@@ -9,7 +9,7 @@
 
 #include "kvsm/engine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::DeleteRangeRequest;
@@ -151,4 +151,4 @@ int64_t CostOf(const TxnRequest& request) {
   return std::max(CostOfAll(request.success()), CostOfAll(request.failure()));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -5,7 +5,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/errors.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 kvsm::Error Check(const etcdserverpb::RangeRequest& request);
 kvsm::Error Check(const etcdserverpb::PutRequest& request);
@@ -18,6 +18,6 @@ kvsm::Error Check(const etcdserverpb::TxnRequest& request, uint32_t operations_m
 int64_t CostOf(const etcdserverpb::PutRequest& request);
 int64_t CostOf(const etcdserverpb::TxnRequest& request);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_REQUEST_CHECKS_H_

@@ -6,7 +6,7 @@
 
 #include "server/etcd/service/errors.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void ReservationLine::Await(std::shared_ptr<RpcControl> call, std::string_view request, size_t bytes, Start start) {
   // The budget for requests bounds only the calls that have not ended.
@@ -17,7 +17,7 @@ void ReservationLine::Await(std::shared_ptr<RpcControl> call, std::string_view r
   const size_t room = memory_->room(account_);
   const bool is_small = bytes <= memory_->passing_bytes(account_) || memory_->used(account_) + 2 * bytes < room;
   if ((!waiters_.empty() || room == 0) && is_small && std::ranges::none_of(waiters_, is_own)) {
-    const auto charge = std::make_shared<MemoryCharge>(memory_, account_);
+    const auto charge = std::make_shared<runtime::MemoryCharge>(memory_, account_);
     charge->Set(bytes);
     return start(request, charge);
   }
@@ -35,7 +35,7 @@ void ReservationLine::Poll() {
     waiter.waited_micros += micros;
   }
   for (const auto& call : failing) {
-    memory_->Count(MemoryStrike::kRefusal, account_);
+    memory_->Count(runtime::MemoryStrike::kRefusal, account_);
     call->Finish(Overloaded("the large requests before this one time out; try another member"));
   }
   std::erase_if(waiters_, [](const Waiter& waiter) { return waiter.call->ended(); });
@@ -46,13 +46,13 @@ void ReservationLine::Poll() {
 void ReservationLine::StartWaiters() {
   while (!waiters_.empty()) {
     if (next_room_ == nullptr)
-      next_room_ = std::make_shared<MemoryCharge>(memory_, account_, [this] { StartWaiters(); });
+      next_room_ = std::make_shared<runtime::MemoryCharge>(memory_, account_, [this] { StartWaiters(); });
     if (!next_room_->Reserve(waiters_.front().bytes)) return;
-    const std::shared_ptr<MemoryCharge> room = std::exchange(next_room_, nullptr);
+    const std::shared_ptr<runtime::MemoryCharge> room = std::exchange(next_room_, nullptr);
     const Waiter waiter = std::move(waiters_.front());
     waiters_.pop_front();
     if (!waiter.call->ended()) waiter.start(waiter.request, room);
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

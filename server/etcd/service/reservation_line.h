@@ -17,14 +17,14 @@
 #include "server/etcd/service/options.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ReservationLine {
  public:
-  using Start = std::function<void(std::string_view request, std::shared_ptr<MemoryCharge> room)>;
+  using Start = std::function<void(std::string_view request, std::shared_ptr<runtime::MemoryCharge> room)>;
 
   // `scheduler` and `options` must outlive the line.
-  ReservationLine(Scheduler& scheduler, const ServiceOptions& options, Account account)
+  ReservationLine(runtime::Scheduler& scheduler, const ServiceOptions& options, runtime::Account account)
       : options_(options), memory_(options.memory), account_(account), poll_(scheduler) {}
 
   // Calls `start` with `request` and a charge of `bytes`, now or later, unless `call` ends first.
@@ -48,14 +48,14 @@ class ReservationLine {
   void Poll();
 
   const ServiceOptions& options_;
-  const std::shared_ptr<MemoryBudget> memory_;
-  const Account account_;
+  const std::shared_ptr<runtime::MemoryBudget> memory_;
+  const runtime::Account account_;
   std::deque<Waiter> waiters_;
-  std::shared_ptr<MemoryCharge> next_room_;  // This waits in the budget for the first waiter.
+  std::shared_ptr<runtime::MemoryCharge> next_room_;  // This waits in the budget for the first waiter.
   uint64_t timeouts_ = 0;
-  Timer poll_;
+  runtime::Timer poll_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_RESERVATION_LINE_H_

@@ -11,7 +11,7 @@
 #include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/errors.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::CommandKind;
@@ -30,7 +30,7 @@ constexpr size_t kPairBytesMax = 128 << 20;
 
 }  // namespace
 
-ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& slices,
+ResponseBudget::ResponseBudget(runtime::Clock& clock, runtime::Scheduler& scheduler, SliceScheduler& slices,
                                const ServiceOptions& options)
     : clock_(clock),
       slices_(slices),
@@ -39,7 +39,7 @@ ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, SliceSchedule
       small_bytes_(std::min<size_t>(options.response_bytes_max, options.Threshold(kSmallBytes))),
       admission_(clock, scheduler, options.poll_micros(), static_cast<int64_t>(options.Threshold(kLongReads)),
                  /*is_fixed=*/true),
-      demand_(memory_, Account::kResponses, [this] { Poll(); }),
+      demand_(memory_, runtime::Account::kResponses, [this] { Poll(); }),
       poll_(scheduler) {}
 
 // Whatever was written can be read.
@@ -49,7 +49,7 @@ size_t ResponseBudget::limit() const {
 
 // A larger message would end its stream at once, and its client would ask for it again for ever.
 size_t ResponseBudget::events_limit() const {
-  return std::max(std::min(memory_->scale(Account::kWatches), memory_->unread_bytes_max()), limit());
+  return std::max(std::min(memory_->scale(runtime::Account::kWatches), memory_->unread_bytes_max()), limit());
 }
 
 Draft ResponseBudget::DraftStreamed() { return {memory_, std::max(events_limit(), 2 * kPairBytesMax) + kStepBytes}; }
@@ -58,10 +58,11 @@ Draft ResponseBudget::DraftStreamed() { return {memory_, std::max(events_limit()
 size_t ResponseBudget::WriteRoom() const {
   const size_t largest = limit();
   const auto left_of = [this](size_t extra_bytes) {
-    const size_t total = memory_->limits().caps[Account::kResponses] + memory_->allowed_response_bytes() + extra_bytes;
-    return total - std::min(total, memory_->used(Account::kResponses));
+    const size_t total =
+        memory_->limits().caps[runtime::Account::kResponses] + memory_->allowed_response_bytes() + extra_bytes;
+    return total - std::min(total, memory_->used(runtime::Account::kResponses));
   };
-  const size_t uncopied = memory_->used(Account::kResponses) - memory_->held(Account::kResponses);
+  const size_t uncopied = memory_->used(runtime::Account::kResponses) - memory_->held(runtime::Account::kResponses);
   const size_t free = memory_->free_bytes() - std::min(uncopied, memory_->free_bytes());
   const size_t left =
       std::min({left_of(2 * largest) / 2, free / 2, left_of(std::max(largest, memory_->limits().response_bytes_max))});
@@ -73,7 +74,7 @@ kvsm::Slice ResponseBudget::FirstSlice(const kvsm::Slice& slice) const {
 }
 
 bool ResponseBudget::MayAnswerAtOnce(size_t bytes) const {
-  return bytes <= std::max(small_bytes_, memory_->passing_bytes(Account::kResponses)) || !is_tight();
+  return bytes <= std::max(small_bytes_, memory_->passing_bytes(runtime::Account::kResponses)) || !is_tight();
 }
 
 // ---- Responses that are being built.
@@ -83,7 +84,7 @@ void ResponseBudget::Build(Response response) {
   const std::shared_ptr<RpcControl> call = response.call;
   call->OnExecute();
   AdmitCall(admission_, options_, call, /*bytes=*/0,
-            [this, response = std::move(response)](const AdmissionQueue::Turn& turn) mutable {
+            [this, response = std::move(response)](const runtime::AdmissionQueue::Turn& turn) mutable {
               Begin(std::move(response), turn);
             });
 }
@@ -93,7 +94,7 @@ void ResponseBudget::AwaitConnection(std::shared_ptr<RpcControl> call, std::func
   if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
 }
 
-void ResponseBudget::Begin(Response response, AdmissionQueue::Turn turn) {
+void ResponseBudget::Begin(Response response, runtime::AdmissionQueue::Turn turn) {
   building_.emplace_hint(building_.end(), ++last_id_,
                          Building{std::move(response), DraftStep(), std::move(turn), clock_.ReadMonotonic().micros});
   Resume(last_id_);
@@ -101,18 +102,19 @@ void ResponseBudget::Begin(Response response, AdmissionQueue::Turn turn) {
 
 // Unfinished responses that shared all of the room could leave none of them enough to finish.
 bool ResponseBudget::is_tight() const {
-  const size_t unfinished = memory_->used(Account::kResponses) - memory_->held(Account::kResponses);
-  return unfinished >= memory_->scale(Account::kResponses) / 2 || memory_->is_short(Account::kResponses);
+  const size_t unfinished = memory_->used(runtime::Account::kResponses) - memory_->held(runtime::Account::kResponses);
+  return unfinished >= memory_->scale(runtime::Account::kResponses) / 2 ||
+         memory_->is_short(runtime::Account::kResponses);
 }
 
 bool ResponseBudget::MayGrow(uint64_t id) const {
   if (!is_tight()) return true;
   if ((!queue_.empty() && id > *queue_.begin()) || memory_->free_bytes() == 0) return false;
-  const size_t unread = memory_->held(Account::kResponses);
-  const size_t scale = memory_->scale(Account::kResponses);
-  if (memory_->is_capped(Account::kResponses))
-    return unread - memory_->allowed_response_bytes() < memory_->limits().caps[Account::kResponses] / 2;
-  return unread < scale / 8 || memory_->room(Account::kResponses) > scale / 4;
+  const size_t unread = memory_->held(runtime::Account::kResponses);
+  const size_t scale = memory_->scale(runtime::Account::kResponses);
+  if (memory_->is_capped(runtime::Account::kResponses))
+    return unread - memory_->allowed_response_bytes() < memory_->limits().caps[runtime::Account::kResponses] / 2;
+  return unread < scale / 8 || memory_->room(runtime::Account::kResponses) > scale / 4;
 }
 
 bool ResponseBudget::WaitsForConnection(const Building& building) const {
@@ -197,10 +199,10 @@ void ResponseBudget::Poll() {
 
 // ---- Responses that are complete.
 
-SharedBytes ResponseBudget::Count(SharedBytes reply) {
+runtime::SharedBytes ResponseBudget::Count(runtime::SharedBytes reply) {
   if (reply.size() <= small_bytes_) return reply;
-  const auto counted =
-      std::make_shared<std::pair<SharedBytes, MemoryCharge>>(reply, MemoryCharge(memory_, Account::kResponses));
+  const auto counted = std::make_shared<std::pair<runtime::SharedBytes, runtime::MemoryCharge>>(
+      reply, runtime::MemoryCharge(memory_, runtime::Account::kResponses));
   counted->second.Set(reply.size());
   return {std::shared_ptr<const char>(counted, reply.data()), reply.data(), reply.size()};
 }
@@ -208,14 +210,14 @@ SharedBytes ResponseBudget::Count(SharedBytes reply) {
 // ---- Errors.
 
 RpcStatus ResponseBudget::TooLarge() const {
-  memory_->Count(MemoryStrike::kResponseTooLarge, Account::kResponses);
+  memory_->Count(runtime::MemoryStrike::kResponseTooLarge, runtime::Account::kResponses);
   return Explained(Error::kResponseTooLarge,
                    absl::StrCat("it needs more than ", limit(),
                                 " bytes (--max-response-bytes); read the keys in pages, by setting a limit"));
 }
 
 RpcStatus ResponseBudget::Omitted(CommandKind kind, const kvsm::Reply& reply, size_t limit) const {
-  memory_->Count(MemoryStrike::kResponseTooLarge, Account::kResponses);
+  memory_->Count(runtime::MemoryStrike::kResponseTooLarge, runtime::Account::kResponses);
   // The first field of the reply's body is a transaction's `succeeded` or a deletion's `deleted`. Protobuf omits that
   // field if it is 0.
   std::string_view body = reply.body;
@@ -232,4 +234,4 @@ RpcStatus ResponseBudget::Omitted(CommandKind kind, const kvsm::Reply& reply, si
                                 " bytes (--max-response-bytes), or less while other large responses are pending"));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

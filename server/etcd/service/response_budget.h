@@ -30,11 +30,12 @@
 #include "server/etcd/service/slice_scheduler.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ResponseBudget {
  public:
-  ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& slices, const ServiceOptions& options);
+  ResponseBudget(runtime::Clock& clock, runtime::Scheduler& scheduler, SliceScheduler& slices,
+                 const ServiceOptions& options);
 
   // Returns the size of the largest response, which shrinks as the store grows.
   size_t limit() const;
@@ -78,11 +79,11 @@ class ResponseBudget {
   // same. It drops `retry` if the call ends first.
   void AwaitConnection(std::shared_ptr<RpcControl> call, std::function<void()> retry);
   // Returns `reply` unchanged, and counts its size against the budget until all copies of the result are destroyed.
-  SharedBytes Count(SharedBytes reply);
+  runtime::SharedBytes Count(runtime::SharedBytes reply);
 
   // Returns the queue of the long reads.
-  AdmissionQueue& admission() { return admission_; }
-  const AdmissionQueue& admission() const { return admission_; }
+  runtime::AdmissionQueue& admission() { return admission_; }
+  const runtime::AdmissionQueue& admission() const { return admission_; }
 
   // Counts a read whose response would be larger than limit() bytes, and returns its error.
   RpcStatus TooLarge() const;
@@ -94,13 +95,13 @@ class ResponseBudget {
   struct Building {
     Response response;
     Draft draft;
-    AdmissionQueue::Turn turn;
+    runtime::AdmissionQueue::Turn turn;
     int64_t since_micros = 0;
   };
 
   // A response that repeats a request or a stored value may take this much.
   size_t echo_bytes_max() const { return 2 * options_.request_bytes_max; }
-  void Begin(Response response, AdmissionQueue::Turn turn);
+  void Begin(Response response, runtime::AdmissionQueue::Turn turn);
   // Returns true if only the oldest of the large responses may grow.
   bool is_tight() const;
   bool MayGrow(uint64_t id) const;
@@ -115,12 +116,12 @@ class ResponseBudget {
   // Resumes the paused responses that can go on.
   void Poll();
 
-  Clock& clock_;
+  runtime::Clock& clock_;
   SliceScheduler& slices_;
   const ServiceOptions& options_;
-  const std::shared_ptr<MemoryBudget> memory_;
+  const std::shared_ptr<runtime::MemoryBudget> memory_;
   const size_t small_bytes_;
-  AdmissionQueue admission_;
+  runtime::AdmissionQueue admission_;
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Building> building_;
@@ -129,10 +130,10 @@ class ResponseBudget {
   std::set<uint64_t> running_;
   std::vector<uint64_t> paused_;
   std::vector<std::pair<std::shared_ptr<RpcControl>, std::function<void()>>> short_reads_;
-  MemoryCharge demand_;  // This waits in the budget for all paused responses.
-  Timer poll_;
+  runtime::MemoryCharge demand_;  // This waits in the budget for all paused responses.
+  runtime::Timer poll_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_RESPONSE_BUDGET_H_

@@ -19,7 +19,7 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::RangeRequest;
@@ -233,18 +233,18 @@ TEST_F(ResponseBudgetTest, ABurstOfTransactionsWaitsForRoomForItsReplies) {
 
 TEST_F(ResponseBudgetTest, ATransactionThatWaitsBehindUnreadResponsesEndsAndFreesItsMemory) {
   Start();
-  const std::shared_ptr<MemoryBudget> memory = cluster.services(leader).memory();
-  MemoryCharge unread(std::make_shared<MemoryHolder>(memory, nullptr), Account::kResponses);
+  const std::shared_ptr<runtime::MemoryBudget> memory = cluster.services(leader).memory();
+  runtime::MemoryCharge unread(std::make_shared<runtime::MemoryHolder>(memory, nullptr), runtime::Account::kResponses);
   unread.Set(kLimit);
   TxnRequest txn = PutAndRead(0);
   for (int i = 0; i < 40; ++i) txn.add_success()->mutable_request_range()->set_key("k1");
   const std::shared_ptr<MemoryRpc> call = cluster.Begin(leader, kTxn);
   call->Write(txn.SerializeAsString());
   cluster.clock().Advance(cluster.options.election_timeout_micros);
-  ASSERT_GT(memory->used(Account::kWork), 0U);
+  ASSERT_GT(memory->used(runtime::Account::kWork), 0U);
   call->Cancel();
   cluster.clock().Advance(cluster.options.election_timeout_micros);
-  EXPECT_EQ(memory->used(Account::kWork), 0U);
+  EXPECT_EQ(memory->used(runtime::Account::kWork), 0U);
   EXPECT_EQ(memory->waiting(), 0U);
 }
 
@@ -328,7 +328,7 @@ TEST_F(ResponseBudgetTest, OfHashesThatCannotAllFinishInTimeSomeDoAndNoneIsRefus
 }
 
 TEST_F(ResponseBudgetTest, ALateReadLeavesTheThreadIdleWhileAnOlderOneWaitsForTheDisk) {
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   KvMachine machine;
   std::vector<std::function<void()>> loads;
   cluster.options.prefetch = [&loads](const auto&, const auto& done) { loads.push_back(done); };
@@ -418,7 +418,7 @@ TEST_F(ResponseBudgetTest, DeepTransactionsWaitUntilEveryMemberCanParseThem) {
 }
 
 static_assert(!std::is_convertible_v<ServiceCall*, RpcCall*> &&
-                  !std::is_constructible_v<Draft, std::shared_ptr<MemoryBudget>, size_t>,
+                  !std::is_constructible_v<Draft, std::shared_ptr<runtime::MemoryBudget>, size_t>,
               "a service must not be able to send a message without the budget");
 
 TEST_F(ResponseBudgetTest, AServiceCannotSendMoreThanTheBudgetHasGivenIt) {
@@ -450,7 +450,8 @@ TEST_F(ResponseBudgetTest, AServiceCannotSendMoreThanTheBudgetHasGivenIt) {
 TEST_F(ResponseBudgetTest, AListMayTakeHalfOfTheMemoryThatTheDataLeaves) {
   cluster.options.request_bytes_max = 1'100'000;
   cluster.options.response_bytes_max = 1 << 30;
-  cluster.options.memory = std::make_shared<MemoryBudget>(cluster.clock(), MemoryLimits{.total_bytes = 12'000'000});
+  cluster.options.memory =
+      std::make_shared<runtime::MemoryBudget>(cluster.clock(), runtime::MemoryLimits{.total_bytes = 12'000'000});
   Start();
   TxnRequest txn;
   for (int i = 0; i < 4; ++i) *txn.add_success()->mutable_request_range() = all;
@@ -469,10 +470,10 @@ TEST_F(ResponseBudgetTest, RequestsReserveTheMemoryThatTheyTakeWhenParsed) {
   grow(50'000);
   std::vector<std::shared_ptr<MemoryRpc>> calls;
   for (int i = 0; i < 3; ++i) calls.emplace_back(cluster.Begin(leader, kTxn))->Write(txn.SerializeAsString());
-  const MemoryBudget& memory = *cluster.services(leader).memory();
-  EXPECT_EQ(memory.used(Account::kWork), 50'000U * 3 * 80) << "the other two wait";
+  const runtime::MemoryBudget& memory = *cluster.services(leader).memory();
+  EXPECT_EQ(memory.used(runtime::Account::kWork), 50'000U * 3 * 80) << "the other two wait";
   for (const auto& call : calls) EXPECT_TRUE(cluster.Await(*call, &txn_response).ok());
-  EXPECT_EQ(memory.used(Account::kWork), 0U);
+  EXPECT_EQ(memory.used(runtime::Account::kWork), 0U);
   grow(100'000);
   EXPECT_THAT(cluster.Call(leader, kTxn, txn, &txn_response).text, HasSubstr("more than 209715 fields"));
 }
@@ -555,4 +556,4 @@ TEST_F(ResponseBudgetTest, CountsALargeEventUntilItIsRead) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

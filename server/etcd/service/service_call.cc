@@ -9,7 +9,7 @@
 #include "server/etcd/service/errors.h"
 #include "server/etcd/service/parsed_request.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Each attempt parses the request again, and a call may wait for as long as another holds a lock. So the pause before
@@ -21,7 +21,7 @@ constexpr size_t kShortBytes = 64 << 10;
 const google::protobuf::Descriptor& RequestTypeOf(std::string_view name) {
   std::string full_name(name.substr(1));
   std::ranges::replace(full_name, '/', '.');
-  const auto* const method = WirePool().FindMethodByName(full_name);
+  const auto* const method = runtime::WirePool().FindMethodByName(full_name);
   LOCKSTEP_CHECK(method != nullptr);
   return *method->input_type();
 }
@@ -104,7 +104,7 @@ class ServiceMethods::Stream final : public RpcStream {
     // The transport may destroy this object when the call is refused.
     const std::shared_ptr<ServiceCall> call = call_;
     const std::shared_ptr<RpcStream> stream = stream_;
-    const std::shared_ptr<MemoryBudget>& memory = call->context_.options.memory;
+    const std::shared_ptr<runtime::MemoryBudget>& memory = call->context_.options.memory;
     // The parsed message is freed within this call, so it takes nothing from the other requests.
     size_t parsed_bytes = 0;
     RpcStatus status = EstimateParsedBytes(type_, message, *memory, parsed_bytes);
@@ -160,4 +160,4 @@ void ServiceMethods::Add(const std::string& name, ServiceBegin method) {
                }));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

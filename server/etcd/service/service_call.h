@@ -17,7 +17,7 @@
 #include "server/etcd/service/draft.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct ServiceContext;
 
@@ -66,7 +66,7 @@ class ServiceCall final : public RpcControl {
   ServiceContext& context_;
   const std::shared_ptr<RpcCall> call_;
   const size_t short_bytes_max_;
-  std::shared_ptr<MemoryCharge> parsed_;  // This is the reservation for a unary request (parsed_request.h).
+  std::shared_ptr<runtime::MemoryCharge> parsed_;  // This is the reservation for a unary request (parsed_request.h).
   bool may_postpone_ = false;             // The unary method is running, and has not postponed the call.
 };
 
@@ -97,6 +97,6 @@ class ServiceMethods {
   RpcMethods methods_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_SERVICE_CALL_H_

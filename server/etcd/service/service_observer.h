@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // All methods run on the node's event loop thread. Those that report events must not call the services or the node.
 class ServiceObserver {
@@ -42,6 +42,6 @@ class ServiceObserver {
   virtual std::optional<absl::Status> SnapshotResult() const { return absl::OkStatus(); }
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_SERVICE_OBSERVER_H_

@@ -22,10 +22,10 @@
 #include "server/etcd/service/watch_hub.h"
 #include "server/etcd/service/watch_service.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct Services::Parts {
-  Parts(Clock& clock, Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)
+  Parts(runtime::Clock& clock, runtime::Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)
       : context(clock, scheduler, machine, options),
         hub(context.scheduler, machine, context.options),
         leaderless(context),
@@ -69,10 +69,10 @@ struct Services::Parts {
   // Each holds the number of restores and that of changes, because a restored state counts its changes anew.
   std::pair<uint64_t, uint64_t> members_told;
   std::pair<uint64_t, uint64_t> auth_told;
-  Timer tell_members;
+  runtime::Timer tell_members;
   std::function<void()> leader_changed;
   Term leader_told = 0;  // This is the term of the last leader that was reported.
-  Timer tell_leader;
+  runtime::Timer tell_leader;
 };
 
 // Alarms that come and go while the log is replayed are not reported again.
@@ -123,11 +123,12 @@ void Services::Parts::OnApplied() {
   });
 }
 
-Services::Services(Clock& clock, Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)
+Services::Services(runtime::Clock& clock, runtime::Scheduler& scheduler, KvMachine& machine,
+                   const ServiceOptions& options)
     : parts_(std::make_unique<Parts>(clock, scheduler, machine, options)) {
   machine.SetSlice(options.slice);
   machine.state()->work().SetThresholdDivisor(options.threshold_divisor);
-  machine.SetReplyLimit([&context = parts_->context](const Command& command) {
+  machine.SetReplyLimit([&context = parts_->context](const runtime::Command& command) {
     return context.submitter.MayAwait(command) ? context.responses.WriteRoom() : 0;
   });
   machine.SetApplied([this] { parts_->OnApplied(); });
@@ -182,7 +183,7 @@ void Services::Register(RpcMethods& methods) {
   }
 }
 
-void Services::Attach(Consensus& consensus, SideChannel& channel, uint64_t start) {
+void Services::Attach(runtime::Consensus& consensus, SideChannel& channel, uint64_t start) {
   parts_->context.Attach(consensus, channel, start);
   parts_->leaderless.OnRoleChanged();
   parts_->versions.Attach();
@@ -212,10 +213,11 @@ void Services::ReceiveFromPeer(NodeId source, std::string_view bytes) {
   const auto parse = [&field](auto& message) {
     return message.ParseFromArray(field.bytes.data(), static_cast<int>(field.bytes.size()));
   };
-  if (is_field && field.number == proto::PeerMessage::kReportFieldNumber) {
-    if (proto::StateReport report; parse(report)) parts_->corruption.OnReport(source, report);
-  } else if (is_field && field.number == proto::PeerMessage::kCapacityFieldNumber) {
-    if (proto::Capacity capacity; parse(capacity)) parts_->context.quota.capacities().OnMessage(source, capacity);
+  if (is_field && field.number == runtime::proto::PeerMessage::kReportFieldNumber) {
+    if (runtime::proto::StateReport report; parse(report)) parts_->corruption.OnReport(source, report);
+  } else if (is_field && field.number == runtime::proto::PeerMessage::kCapacityFieldNumber) {
+    if (runtime::proto::Capacity capacity; parse(capacity))
+      parts_->context.quota.capacities().OnMessage(source, capacity);
   } else {
     parts_->context.submitter.ReceiveFromPeer(source, bytes);
   }
@@ -256,9 +258,9 @@ const std::map<uint64_t, etcdserverpb::Member>& Services::members() const {
   return parts_->context.keys().members().all();
 }
 
-const std::shared_ptr<MemoryBudget>& Services::memory() const { return parts_->context.options.memory; }
+const std::shared_ptr<runtime::MemoryBudget>& Services::memory() const { return parts_->context.options.memory; }
 
-AdmissionQueue& Services::writes() { return parts_->context.submitter.admission(); }
+runtime::AdmissionQueue& Services::writes() { return parts_->context.submitter.admission(); }
 
 int64_t Services::quota_bytes() const { return parts_->context.quota.limit(); }
 
@@ -267,8 +269,9 @@ ServiceFigures Services::figures() const {
   const kvsm::Machine& keys = context.keys();
   size_t waiting = 0;
   size_t admitted = 0;
-  for (const AdmissionQueue* queue : {&context.submitter.admission(), &context.responses.admission(),
-                                      parts_->kv.queues()[0], parts_->kv.queues()[1], &parts_->auth.admission()}) {
+  for (const runtime::AdmissionQueue* queue :
+       {&context.submitter.admission(), &context.responses.admission(), parts_->kv.queues()[0], parts_->kv.queues()[1],
+        &parts_->auth.admission()}) {
     waiting += queue->waiting();
     admitted += queue->in_flight();
   }
@@ -293,4 +296,4 @@ ServiceFigures Services::figures() const {
           .state_checks_passed = parts_->corruption.passed()};
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

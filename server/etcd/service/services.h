@@ -24,7 +24,7 @@
 #include "server/store/kv_machine.h"
 #include "server/store/replicated_store.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // For metrics and health.
 struct ServiceFigures {
@@ -50,14 +50,14 @@ struct ServiceFigures {
 
 class Services final : public ReplicatedStore {
  public:
-  Services(Clock& clock, Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options);
+  Services(runtime::Clock& clock, runtime::Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options);
   ~Services() override;
 
   // Adds every method of etcd's services, locks and elections included. Requires: this object outlives the calls.
   void Register(RpcMethods& methods);
 
   // From now on requests are served with this node. `start` is drawn anew at each start of it.
-  void Attach(Consensus& consensus, SideChannel& channel, uint64_t start);
+  void Attach(runtime::Consensus& consensus, SideChannel& channel, uint64_t start);
   // A role or a leader has changed. May come from the driver's observer.
   void OnRoleChanged();
   // Compacts of this node's own accord.
@@ -80,9 +80,9 @@ class Services final : public ReplicatedStore {
   void SubmitZnodes(std::string_view batch, std::function<void(bool is_applied)> done) override;
   void AwaitFresh(std::function<void(bool is_fresh)> done) override;
   bool is_open() const override;
-  AdmissionQueue& writes() override;
+  runtime::AdmissionQueue& writes() override;
   void SetLeaderChanged(std::function<void()> changed) override;
-  const std::shared_ptr<MemoryBudget>& memory() const override;
+  const std::shared_ptr<runtime::MemoryBudget>& memory() const override;
   int64_t quota_bytes() const override;
 
   // By id, as this node knows them; see kvsm/members.h.
@@ -95,6 +95,6 @@ class Services final : public ReplicatedStore {
   std::unique_ptr<Parts> parts_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_SERVICES_H_

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int kPausesAfterOthers = 8;
@@ -76,4 +76,4 @@ int64_t SliceScheduler::PauseMicros() {
   return PauseMicrosOf(keys.work());
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

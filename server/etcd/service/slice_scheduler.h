@@ -27,7 +27,7 @@
 #include "server/etcd/service/options.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class SliceScheduler {
  public:
@@ -38,7 +38,7 @@ class SliceScheduler {
   static int64_t PauseMicrosOf(const kvsm::Work& work) { return static_cast<int64_t>(work.slice() / 2); }
 
   // `prefetch` is ServiceOptions::prefetch.
-  SliceScheduler(Scheduler& scheduler, const KvMachine& machine, ServiceOptions::Aside prefetch = nullptr)
+  SliceScheduler(runtime::Scheduler& scheduler, const KvMachine& machine, ServiceOptions::Aside prefetch = nullptr)
       : machine_(machine), prefetch_(std::move(prefetch)), next_iteration_(scheduler), run_timer_(scheduler) {}
 
   // Returns the time slice of this event loop iteration, which all callers share. The reference is valid until the
@@ -90,11 +90,11 @@ class SliceScheduler {
   // Holds how many more times long-running requests will pause between time slices to make way for other clients.
   // Each pause decrements it, and activity of other clients resets it to kPausesAfterOthers.
   int pauses_left_ = 0;
-  Timer next_iteration_;
-  Timer run_timer_;
-  Lifetime lifetime_;
+  runtime::Timer next_iteration_;
+  runtime::Timer run_timer_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_SLICE_SCHEDULER_H_

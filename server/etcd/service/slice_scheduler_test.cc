@@ -6,7 +6,7 @@
 
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class SliceSchedulerTest : public testing::Test {
@@ -27,7 +27,7 @@ class SliceSchedulerTest : public testing::Test {
     return clock.now_micros() - begun;
   }
 
-  MemoryClock clock;
+  runtime::MemoryClock clock;
   KvMachine machine;
   SliceScheduler turns{clock, machine};
   int slices = 0;
@@ -66,4 +66,4 @@ TEST_F(SliceSchedulerTest, WorkOnAStateThatASnapshotHasReplacedContinuesInSlices
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "server/etcd/files/etcd_backup.h"
 #include "server/store/image_source.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::Error;
@@ -88,7 +88,7 @@ class SnapshotStream final : public RpcStream {
     const Error denied = machine.state()->auth().IsRoot(context_.access.Of(*call_));
     if (denied != Error::kNone) return Refuse(StatusOf(denied));
     // A backup may take hours, so it leaves most of its account, and all reservations, to the parsing of requests.
-    const size_t share = context_.options.memory->scale(Account::kWork) / 4;
+    const size_t share = context_.options.memory->scale(runtime::Account::kWork) / 4;
     const size_t index_bytes = std::clamp(share, kIndexBytesMin, EtcdBackup::kIndexBytesDefault);
     if (!reservation_.MayProduce()) return;
     reservation_.Set(std::min({share, index_bytes, static_cast<size_t>(context_.quota.UsedBytes())}));
@@ -154,7 +154,7 @@ class SnapshotStream final : public RpcStream {
   // An image's last block ends with the image's size.
   void SendSize() {
     std::string tail((kBackupBlockBytes - (sent_ + sizeof sent_) % kBackupBlockBytes) % kBackupBlockBytes, '\0');
-    AppendLittle(tail, sent_);
+    runtime::AppendLittle(tail, sent_);
     Sum(tail);
     SendPiece(tail, EVP_MAX_MD_SIZE);
   }
@@ -162,11 +162,11 @@ class SnapshotStream final : public RpcStream {
   ServiceContext& context_;
   const Leaderless& leaderless_;
   const Call call_;
-  Timer patience_{context_.scheduler};
+  runtime::Timer patience_{context_.scheduler};
   std::unique_ptr<EVP_MD_CTX, EndDigest> digest_;
   std::shared_ptr<kvsm::Machine> keys_;  // That are sent.
-  std::unique_ptr<SnapshotSource> source_;
-  MemoryCharge reservation_{context_.options.memory, Account::kWork, [this] { BeginWhenWhole(); }};
+  std::unique_ptr<runtime::SnapshotSource> source_;
+  runtime::MemoryCharge reservation_{context_.options.memory, runtime::Account::kWork, [this] { BeginWhenWhole(); }};
   std::shared_ptr<void> reader_;
   kvsm::Revision revision_ = 0;
   uint64_t remaining_ = 0;
@@ -174,7 +174,7 @@ class SnapshotStream final : public RpcStream {
   bool is_asked_ = false;
   bool is_pumping_ = false;
   bool ended_ = false;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
 };
 
 }  // namespace
@@ -184,4 +184,4 @@ std::unique_ptr<RpcStream> BeginSnapshotStream(ServiceContext& context, const Le
   return std::make_unique<SnapshotStream>(context, leaderless, std::move(call));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,12 +11,12 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/leaderless.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns the stream that answers `call`. `context` and `leaderless` must outlive it.
 std::unique_ptr<RpcStream> BeginSnapshotStream(ServiceContext& context, const Leaderless& leaderless,
                                                std::shared_ptr<ServiceCall> call);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_SNAPSHOT_STREAM_H_

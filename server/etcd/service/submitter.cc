@@ -6,7 +6,7 @@
 #include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/errors.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::CommandKind;
@@ -20,12 +20,12 @@ bool IsClients(CommandKind kind) {
 // Only the replies to these commands can be large, since they hold keys and values.
 bool MayReturnKeys(CommandKind kind) { return kvsm::PlainKind(kind) <= CommandKind::kTxn; }
 
-CommandKind KindOf(const Command& command) {
+CommandKind KindOf(const runtime::Command& command) {
   return kvsm::PlainKind(static_cast<CommandKind>(command.bytes.empty() ? 0 : command.bytes.front()));
 }
 
 // A batch of ZooKeeper requests has no tag, but may end with any bytes.
-std::optional<CommandTag> TagOf(const Command& command) {
+std::optional<CommandTag> TagOf(const runtime::Command& command) {
   return KindOf(command) == CommandKind::kZnodes ? std::nullopt : CommandTag::Of(command.bytes);
 }
 
@@ -42,7 +42,7 @@ Pieces::Limits PiecesLimits(const ServiceOptions& options) {
           std::clamp(3 * options.response_bytes_max, kUnfinishedBytesMin, Pieces::kUnfinishedBytesMax)};
 }
 
-void DeliverReply(const Submitter::KeepingDone& done, const RpcStatus& status, const SharedBytes& bytes) {
+void DeliverReply(const Submitter::KeepingDone& done, const RpcStatus& status, const runtime::SharedBytes& bytes) {
   if (!status.ok()) return done(status, {}, {});
   const auto reply = kvsm::DecodeReply(bytes.view());
   if (!reply.has_value()) return done({RpcCode::kInternal, "a reply that no machine gives"}, {}, {});
@@ -50,15 +50,15 @@ void DeliverReply(const Submitter::KeepingDone& done, const RpcStatus& status, c
 }
 
 Submitter::KeepingDone WithoutBytes(Submitter::Done done) {
-  return [done = std::move(done)](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
+  return [done = std::move(done)](const RpcStatus& status, const kvsm::Reply& reply, const runtime::SharedBytes&) {
     done(status, reply);
   };
 }
 
 }  // namespace
 
-Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clock, ResponseBudget& responses,
-                     const ServiceOptions& options)
+Submitter::Submitter(runtime::Clock& clock, runtime::Scheduler& scheduler, const runtime::LogClock& log_clock,
+                     ResponseBudget& responses, const ServiceOptions& options)
     : scheduler_(scheduler),
       log_clock_(log_clock),
       responses_(responses),
@@ -97,12 +97,12 @@ void Submitter::SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::A
   if (body.size() > options_.request_bytes_max) return call->Finish(StatusOf(Error::kRequestTooLarge));
   if (admission_.lacks_idle_latency() && consensus_ != nullptr)
     admission_.SetIdleLatency(consensus_->headway().latency_micros);
-  AdmissionQueue::Request admission = AdmissionRequestOf(options_, *call, body.size() + reply_bytes);
+  runtime::AdmissionQueue::Request admission = AdmissionRequestOf(options_, *call, body.size() + reply_bytes);
   admission.logged_bytes = body.size();
   if (kind == CommandKind::kCompact) admission.source = kSourceOfCompactions;
   AdmitCall(admission_, admission, call,
             [this, call, request = MakeRequest(asker, kind, body),
-             done = std::move(done)](const AdmissionQueue::Turn& turn) mutable {
+             done = std::move(done)](const runtime::AdmissionQueue::Turn& turn) mutable {
               RouteAdmitted(call, turn, std::move(request), std::move(done));
             });
 }
@@ -121,9 +121,9 @@ LeaderRequest Submitter::MakeRequest(const kvsm::Asker& asker, CommandKind kind,
   return request;
 }
 
-void Submitter::RouteAdmitted(const std::shared_ptr<RpcControl>& call, const AdmissionQueue::Turn& turn,
+void Submitter::RouteAdmitted(const std::shared_ptr<RpcControl>& call, const runtime::AdmissionQueue::Turn& turn,
                               LeaderRequest request, KeepingDone done) {
-  auto routed = [call, turn, done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
+  auto routed = [call, turn, done = std::move(done)](const RpcStatus& status, const runtime::SharedBytes& bytes) {
     turn->Finish(/*is_delivered=*/status.ok() && !call->ended());
     DeliverReply(done, status, bytes);
   };
@@ -140,7 +140,7 @@ void Submitter::CallLeader(const kvsm::Asker& asker, std::string method, std::st
       [this, asker](const LeaderRequest& call, CallDone call_done) {
         local_call_(asker, call.method, call.body, std::move(call_done));
       },
-      [done = std::move(done)](const RpcStatus& status, const SharedBytes& response) {
+      [done = std::move(done)](const RpcStatus& status, const runtime::SharedBytes& response) {
         done(status, response.view());
       });
 }
@@ -151,26 +151,28 @@ void Submitter::OnRestored() {
   admission_.ReleasePlaces();
 }
 
-bool Submitter::MayAwait(const Command& command) const { return router_.MayAwait(command.term, TagOf(command)); }
+bool Submitter::MayAwait(const runtime::Command& command) const {
+  return router_.MayAwait(command.term, TagOf(command));
+}
 
-void Submitter::OnApplied(const Command& command, std::string& reply) {
+void Submitter::OnApplied(const runtime::Command& command, std::string& reply) {
   if (const std::optional<CommandTag> tag = TagOf(command); router_.Awaits(tag)) {
     // Copying a long reply would hold up the event loop.
     const bool takes = MayReturnKeys(KindOf(command)) && reply.size() > options_.Threshold(Pieces::kPieceBytes);
-    const SharedBytes own(takes ? std::exchange(reply, {}) : std::string(reply));
+    const runtime::SharedBytes own(takes ? std::exchange(reply, {}) : std::string(reply));
     if (takes) kvsm::EncodeReply(Error::kResponseOmitted, kvsm::DecodeReply(own.view())->revision, reply);
     router_.OnOwnApplied(*tag, own);
   }
   router_.OnApplied(command.term);
 }
 
-SharedBytes Submitter::EncodeCommand(const LeaderRequest& request) {
-  return SharedBytes(kvsm::EncodeCommand(static_cast<CommandKind>(request.kind), log_clock_.Millis(consensus_->state()),
-                                         request.body));
+runtime::SharedBytes Submitter::EncodeCommand(const LeaderRequest& request) {
+  return runtime::SharedBytes(kvsm::EncodeCommand(static_cast<CommandKind>(request.kind),
+                                                  log_clock_.Millis(consensus_->state()), request.body));
 }
 
 // Counts the reply against the budget. If it was omitted or is too large, the status says what the command did.
-LeaderReply Submitter::AdmitReply(uint32_t raw_kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
+LeaderReply Submitter::AdmitReply(uint32_t raw_kind, runtime::SharedBytes bytes, RequestRouter::ReplyRoute route,
                                   uint64_t bytes_max) {
   if (route == RequestRouter::ReplyRoute::kLocal) bytes_max = responses_.limit();
   if (route == RequestRouter::ReplyRoute::kFromLeader) bytes_max = responses_.WriteRoom();
@@ -202,11 +204,11 @@ void Submitter::CallForwarded(const LeaderRequest& request, CallDone done) {
   local_call_(asker, request.method, request.body, std::move(done));
 }
 
-void Submitter::FinishCall(std::string_view method, const SharedBytes& bytes, CallDone done) {
-  const auto finish = [&](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
+void Submitter::FinishCall(std::string_view method, const runtime::SharedBytes& bytes, CallDone done) {
+  const auto finish = [&](const RpcStatus& status, const kvsm::Reply& reply, const runtime::SharedBytes&) {
     status.ok() ? finish_(method, reply, std::move(done)) : done(status, "");
   };
   DeliverReply(finish, {}, bytes);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

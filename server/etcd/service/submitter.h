@@ -22,16 +22,16 @@
 #include "server/etcd/service/response_budget.h"
 #include "server/rpc/rpc.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Submitter final : private RequestRouter::Protocol {
  public:
   // Commands that a leader proposes get their time from `log_clock`.
-  Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clock, ResponseBudget& responses,
-            const ServiceOptions& options);
+  Submitter(runtime::Clock& clock, runtime::Scheduler& scheduler, const runtime::LogClock& log_clock,
+            ResponseBudget& responses, const ServiceOptions& options);
 
   // From now on commands go to this node, and over this channel. `start` is drawn anew at each start.
-  void Attach(Consensus& consensus, SideChannel& channel, uint64_t start) {
+  void Attach(runtime::Consensus& consensus, SideChannel& channel, uint64_t start) {
     consensus_ = &consensus;
     router_.Attach(consensus, channel, start);
   }
@@ -50,7 +50,8 @@ class Submitter final : private RequestRouter::Protocol {
                       Done done);
   // The same as Submit for a caller who may need more than one turn for the reply: its body lies in `bytes`, and
   // lasts with them.
-  using KeepingDone = std::function<void(const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& bytes)>;
+  using KeepingDone =
+      std::function<void(const RpcStatus& status, const kvsm::Reply& reply, const runtime::SharedBytes& bytes)>;
   void SubmitAndKeep(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, KeepingDone done);
   // Does the same for a client's `call`, through an AdmissionQueue. If that ends the call, `done` is not called.
   // The expected `reply_bytes` count toward the command's cost there.
@@ -73,42 +74,42 @@ class Submitter final : private RequestRouter::Protocol {
   void SetForwardedCheck(std::function<RpcStatus(kvsm::CommandKind)> check) { forwarded_check_ = std::move(check); }
 
   // Takes note of a command that this node has applied. If it takes a long `reply`, it leaves kResponseOmitted there.
-  void OnApplied(const Command& command, std::string& reply);
+  void OnApplied(const runtime::Command& command, std::string& reply);
   // Call it after a snapshot has replaced the state.
   void OnRestored();
   // The following methods are described in RequestRouter.
   void OnRoleChanged(const State& state) { router_.OnRoleChanged(state); }
   void ReceiveFromPeer(NodeId source, std::string_view bytes) { router_.ReceiveFromPeer(source, bytes); }
-  bool MayAwait(const Command& command) const;
-  AdmissionQueue& admission() { return admission_; }
-  const AdmissionQueue& admission() const { return admission_; }
+  bool MayAwait(const runtime::Command& command) const;
+  runtime::AdmissionQueue& admission() { return admission_; }
+  const runtime::AdmissionQueue& admission() const { return admission_; }
   size_t open() const { return router_.open(); }
   uint64_t failed() const { return router_.failed(); }
 
  private:
   LeaderRequest MakeRequest(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body) const;
-  void RouteAdmitted(const std::shared_ptr<RpcControl>& call, const AdmissionQueue::Turn& turn, LeaderRequest request,
-                     KeepingDone done);
-  SharedBytes EncodeCommand(const LeaderRequest& request) override;
-  LeaderReply AdmitReply(uint32_t kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
+  void RouteAdmitted(const std::shared_ptr<RpcControl>& call, const runtime::AdmissionQueue::Turn& turn,
+                     LeaderRequest request, KeepingDone done);
+  runtime::SharedBytes EncodeCommand(const LeaderRequest& request) override;
+  LeaderReply AdmitReply(uint32_t kind, runtime::SharedBytes bytes, RequestRouter::ReplyRoute route,
                          uint64_t bytes_max) override;
   bool KeepsOrder(uint32_t kind) const override;
   std::optional<LeaderReply> RefuseForwarded(uint32_t kind) override;
   void CallForwarded(const LeaderRequest& request, CallDone done) override;
-  void FinishCall(std::string_view method, const SharedBytes& bytes, CallDone done) override;
+  void FinishCall(std::string_view method, const runtime::SharedBytes& bytes, CallDone done) override;
 
-  Scheduler& scheduler_;
-  const LogClock& log_clock_;
+  runtime::Scheduler& scheduler_;
+  const runtime::LogClock& log_clock_;
   ResponseBudget& responses_;
   const ServiceOptions& options_;
-  const Consensus* consensus_ = nullptr;
+  const runtime::Consensus* consensus_ = nullptr;
   LocalCall local_call_;
   Finish finish_;
   std::function<RpcStatus(kvsm::CommandKind)> forwarded_check_;
-  AdmissionQueue admission_;
+  runtime::AdmissionQueue admission_;
   RequestRouter router_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_SUBMITTER_H_

@@ -11,12 +11,12 @@
 #include "runtime/limits/memory_budget.h"
 #include "server/etcd/service/slice_scheduler.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 using kvsm::Revision;
 using kvsm::VersionView;
 
-WatchHub::WatchHub(Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)
+WatchHub::WatchHub(runtime::Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)
     : machine_(machine), options_(options), keys_(machine.state()), restores_(machine.restores()), wake_(scheduler) {
   told_ = pinned_ = keys_->revision();
   keys_->Pin(pinned_);
@@ -476,4 +476,4 @@ bool WatchHub::Release(const kvsm::Slice& slice) {
   return false;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

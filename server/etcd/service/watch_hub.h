@@ -33,7 +33,7 @@
 #include "server/etcd/service/range_index.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A change as it is sent: an mvccpb.Event, encoded. All watches share it.
 using EncodedEvent = std::shared_ptr<const std::string>;
@@ -106,7 +106,7 @@ class Watch {
 
 class WatchHub {
  public:
-  WatchHub(Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options);
+  WatchHub(runtime::Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options);
   ~WatchHub();
   WatchHub(const WatchHub&) = delete;
   WatchHub& operator=(const WatchHub&) = delete;
@@ -216,10 +216,10 @@ class WatchHub {
   bool was_past_ = false;  // The last pass.
   kvsm::CacheMisses misses_;
   bool is_loading_ = false;  // The pass waits for another thread to read the disk.
-  Timer wake_;
-  Lifetime lifetime_;
+  runtime::Timer wake_;
+  runtime::Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_WATCH_HUB_H_

@@ -11,7 +11,7 @@
 #include "kvsm/api/watch.pb.h"
 #include "server/rpc/congestion.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::WatchCreateRequest;
@@ -99,20 +99,21 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   std::map<int64_t, Watching> watches_;
   std::multiset<kvsm::Revision> later_;  // First revisions that were still to come when their watches began.
   int64_t next_id_ = 0;
-  const std::shared_ptr<MemoryHolder> holder_ = std::make_shared<MemoryHolder>(context_.options.memory, [this] {
-    const std::shared_ptr<Session> self = shared_from_this();
-    Close();
-    call_->Finish(Overloaded("this member needs the memory of these watches for its data"));
-  });
-  MemoryCharge charge_{holder_, Account::kWatches};  // This covers `watches_` and `deferred_`.
+  const std::shared_ptr<runtime::MemoryHolder> holder_ =
+      std::make_shared<runtime::MemoryHolder>(context_.options.memory, [this] {
+        const std::shared_ptr<Session> self = shared_from_this();
+        Close();
+        call_->Finish(Overloaded("this member needs the memory of these watches for its data"));
+      });
+  runtime::MemoryCharge charge_{holder_, runtime::Account::kWatches};  // This covers `watches_` and `deferred_`.
   size_t ending_ = 0;  // Counts the pending cancellations of watches that have skipped events.
   bool closed_ = false;
   // Clients lose fragments if another response comes between them. So other responses wait while this watch has sent
   // only some of its fragments.
   std::optional<int64_t> fragmenting_;
   std::vector<std::pair<kvsm::Revision, WatchResponse>> deferred_;
-  Timer progress_;  // Progress that was asked for and cannot be told yet.
-  Timer notify_;
+  runtime::Timer progress_;  // Progress that was asked for and cannot be told yet.
+  runtime::Timer notify_;
 };
 
 void WatchService::Session::Create(const WatchCreateRequest& request) {
@@ -318,8 +319,8 @@ void WatchService::Session::Send(kvsm::Revision revision, const WatchResponse& r
     call_->Send(revision, response);
     return EndFragments();
   }
-  if (context_.options.memory->room(Account::kWatches) == 0) {
-    context_.options.memory->Count(MemoryStrike::kRefusal, Account::kWatches);
+  if (context_.options.memory->room(runtime::Account::kWatches) == 0) {
+    context_.options.memory->Count(runtime::MemoryStrike::kRefusal, runtime::Account::kWatches);
     return call_->Finish(Overloaded("this member has too many watches"));
   }
   charge_.Set(charge_.bytes() + kDeferredBytes);
@@ -422,4 +423,4 @@ void WatchService::Register(ServiceMethods& methods) {
               }));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

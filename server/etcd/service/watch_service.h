@@ -9,7 +9,7 @@
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/watch_hub.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class WatchService {
  public:
@@ -32,6 +32,6 @@ class WatchService {
   const std::shared_ptr<Sessions> sessions_ = std::make_shared<Sessions>();
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_WATCH_SERVICE_H_

@@ -9,7 +9,7 @@
 #include "kvsm/memory/memory_engine.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::WatchCreateRequest;
@@ -638,4 +638,4 @@ TEST_F(WatchServiceTest, FragmentsWaitForASlowClientAndNothingComesBetweenThem) 
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -10,7 +10,7 @@
 #include "kvsm/testing/znode_writer.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using etcdserverpb::DowngradeRequest;
@@ -232,4 +232,4 @@ TEST_F(ZnodeClusterTest, DifferentZnodeDataRaisesTheCorruptAlarm) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

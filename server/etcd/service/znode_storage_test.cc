@@ -18,7 +18,7 @@
 #include "server/etcd/restore/restored_image.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using kvsm::CommandKind;
@@ -51,7 +51,7 @@ class ZnodeStorageTest : public testing::Test {
     auto opened = kvsm::DiskDatabase::Open(kvsm::DiskOptionsOfTests(files_));
     LOCKSTEP_CHECK(opened.ok());
     disk_ = std::make_unique<KvMachine>(*std::move(opened));
-    std::vector<Note> notes;
+    std::vector<runtime::Note> notes;
     const auto found = disk_->durable()->Open(notes);
     ASSERT_TRUE(found.ok()) << found.status();
     position_ = *found;
@@ -59,7 +59,7 @@ class ZnodeStorageTest : public testing::Test {
   }
   static void ApplyTo(KvMachine& machine, const std::string& bytes) {
     std::vector<std::string> replies;
-    machine.Apply(std::vector<Command>{{.index = 1, .term = 1, .bytes = bytes}}, replies);
+    machine.Apply(std::vector<runtime::Command>{{.index = 1, .term = 1, .bytes = bytes}}, replies);
   }
   void ApplyAndCommit(const std::string& bytes) {
     ApplyTo(memory_, bytes);
@@ -83,8 +83,8 @@ class ZnodeStorageTest : public testing::Test {
     ApplyAndCommit(writer_.Create("/" + std::string(40'000, 'x')).Command(kStartMillis));
     ASSERT_EQ(memory_.state()->znodes()->statistics().ephemerals, kNodes);
   }
-  static std::string TextOf(SnapshotSource& source) {
-    const absl::StatusOr<std::string> text = ReadToEnd(source);
+  static std::string TextOf(runtime::SnapshotSource& source) {
+    const absl::StatusOr<std::string> text = runtime::ReadToEnd(source);
     EXPECT_TRUE(text.ok()) << text.status();
     return text.value_or("");
   }
@@ -105,7 +105,7 @@ class ZnodeStorageTest : public testing::Test {
     return format;
   }
   // Restores `backup` as `lockstepd restore` does.
-  static absl::Status RestoreBackup(SnapshotSource& backup, int64_t bump, KvMachine& machine) {
+  static absl::Status RestoreBackup(runtime::SnapshotSource& backup, int64_t bump, KvMachine& machine) {
     RestoredImage image(backup, {{"new", {"http://new.example:1"}}});
     RaisedImage bumped(image, {.bump = bump}, {});
     absl::Status status = bump > 0 ? machine.Restore(bumped) : machine.Restore(image);
@@ -144,7 +144,7 @@ TEST_F(ZnodeStorageTest, ARestartResumesFromTheLastCommit) {
 TEST_F(ZnodeStorageTest, ACrashBeforeTheCommitUndoesAWholeCommand) {
   Fill();
   const std::string close = writer_.Close().Command(kStartMillis + 1);
-  const std::vector<Command> commands = {{.index = 9, .term = 1, .bytes = close}};
+  const std::vector<runtime::Command> commands = {{.index = 9, .term = 1, .bytes = close}};
   int slices = 1;
   for (bool is_done = false; !is_done; slices += 3) {
     std::vector<std::string> replies;
@@ -176,7 +176,7 @@ TEST_F(ZnodeStorageTest, AnImageFromDiskIsFrozenAndIncludesUncommittedCommands) 
   ApplyTo(*disk_, uncommitted);
   ApplyTo(memory_, uncommitted);
   const std::string expected = ImageOf(memory_);
-  std::unique_ptr<SnapshotSource> frozen = disk_->Freeze();
+  std::unique_ptr<runtime::SnapshotSource> frozen = disk_->Freeze();
   ApplyAndCommit(writer_.Set("/p1", "newer").Close().Command());
   EXPECT_TRUE(TextOf(*frozen) == expected);
   frozen = nullptr;
@@ -210,7 +210,7 @@ TEST_F(ZnodeStorageTest, ACheckpointCarriesZnodesAndTheObserverSurvivesIt) {
   Restart();
   ChangedPaths observer;
   disk_->SetZnodeObserver(&observer, [&observer] { observer.paths.emplace_back("replaced"); });
-  std::vector<Note> notes;
+  std::vector<runtime::Note> notes;
   ASSERT_TRUE(disk_->durable()->RestoreFiles(copied->last, *copied->files, notes).ok());
   position_ = copied->last;
   ApplyAndCommit(writer_.Set("/p1", "new").Command());
@@ -226,13 +226,13 @@ TEST_F(ZnodeStorageTest, ABackupWithoutZnodesHasNoBucketForThem) {
 TEST_F(ZnodeStorageTest, BothFormsOfBackupRestoreTheSameState) {
   Fill();
   EtcdBackup backup(disk_->state());
-  const std::unique_ptr<SnapshotSource> image = disk_->Freeze();
+  const std::unique_ptr<runtime::SnapshotSource> image = disk_->Freeze();
   const int64_t zxid = memory_.state()->znodes()->zxid();
   ApplyAndCommit(writer_.Set("/p1", "after the backup").Command());
   const auto database = EtcdState::Open(TextOf(backup));
   ASSERT_TRUE(database.ok()) << database.status();
 
-  for (SnapshotSource* const source : {static_cast<SnapshotSource*>(database->get()), image.get()}) {
+  for (runtime::SnapshotSource* const source : {static_cast<runtime::SnapshotSource*>(database->get()), image.get()}) {
     KvMachine restored;
     const absl::Status status = RestoreBackup(*source, /*bump=*/1000, restored);
     ASSERT_TRUE(status.ok()) << status;
@@ -277,10 +277,10 @@ TEST_F(ZnodeStorageTest, ARestoreRefusesDamagedZnodesAndAnOverflowingZxid) {
 
   // Renaming one znode in the snapshot breaks the sort order of its rows.
   image[image.find("p17")] = '~';
-  TextSource damaged(image);
+  runtime::TextSource damaged(image);
   RestoredImage staged(damaged, {});
-  EXPECT_TRUE(absl::IsDataLoss(ReadToEnd(staged).status()));
+  EXPECT_TRUE(absl::IsDataLoss(runtime::ReadToEnd(staged).status()));
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

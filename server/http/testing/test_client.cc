@@ -8,10 +8,10 @@
 #include "core/check.h"
 #include "server/http/grpc_format.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct TestPipe::State {
-  ConnectionHandler* handler = nullptr;
+  runtime::ConnectionHandler* handler = nullptr;
   std::string to_client;
   std::string waiting;
   bool taking = true;
@@ -19,16 +19,17 @@ struct TestPipe::State {
   bool is_read_paused = false;
 };
 
-class TestPipe::End final : public Connection {
+class TestPipe::End final : public runtime::Connection {
  public:
   explicit End(std::shared_ptr<State> state) : state_(std::move(state)) {}
   ~End() override {
     state_->closed = true;
     state_->handler = nullptr;
   }
-  void SetHandler(ConnectionHandler& handler) override { state_->handler = &handler; }
-  void Write(std::vector<SharedBytes> parts) override {
-    for (const SharedBytes& part : parts) (state_->taking ? state_->to_client : state_->waiting).append(part.view());
+  void SetHandler(runtime::ConnectionHandler& handler) override { state_->handler = &handler; }
+  void Write(std::vector<runtime::SharedBytes> parts) override {
+    for (const runtime::SharedBytes& part : parts)
+      (state_->taking ? state_->to_client : state_->waiting).append(part.view());
   }
   size_t unsent_bytes() const override { return state_->waiting.size(); }
   void SetReadPaused(bool paused) override { state_->is_read_paused = paused; }
@@ -188,4 +189,4 @@ std::string GrpcMessage(std::string_view message) {
   return bytes;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -13,7 +13,7 @@
 
 struct nghttp2_session;
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // The client's end of a connection whose other end is an HttpServer's.
 class TestPipe {
@@ -83,6 +83,6 @@ class TestClient {
 // One message as it travels.
 std::string GrpcMessage(std::string_view message);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_HTTP_TESTING_TEST_CLIENT_H_

@@ -10,7 +10,7 @@
 #include "server/etcd/service/member_id.h"
 #include "server/member/join.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void BootstrapMonitor::OnFounding(const absl::Status& status) {
   if (status.ok()) {
@@ -21,7 +21,7 @@ void BootstrapMonitor::OnFounding(const absl::Status& status) {
 }
 
 void BootstrapMonitor::ReportMissingFounders(const absl::Status& why) {
-  const NodeStatus node = status_();
+  const runtime::NodeStatus node = status_();
   const bool takes_part = node.founding.ok();
   if (!takes_part) why_unavailable_ = std::string(why.message());
   if (takes_part && absl::IsDataLoss(why)) {
@@ -42,8 +42,8 @@ void BootstrapMonitor::ReportMissingFounders(const absl::Status& why) {
     names.push_back(founder.name.empty() ? book_.NameOf(NodeOf(founder.id)) : founder.name);
   }
   const std::string awaited = absl::StrJoin(names, ",");
-  if (absl::StartsWith(why.message(), Founder::kNotFormed))
-    why_unavailable_ = absl::StrCat(Founder::kNotFormed, ": waiting for ", awaited);
+  if (absl::StartsWith(why.message(), runtime::Founder::kNotFormed))
+    why_unavailable_ = absl::StrCat(runtime::Founder::kNotFormed, ": waiting for ", awaited);
   log_.Info("waiting for founders", {{"members", awaited}, {"why", std::string(why.message())}});
 }
 
@@ -51,4 +51,4 @@ std::string BootstrapMonitor::apart() const {
   return env_.clock().ReadMonotonic().micros > wait_deadline_micros_ ? why_unavailable_ : "";
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -16,7 +16,7 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class BootstrapMonitor {
  public:
@@ -25,7 +25,7 @@ class BootstrapMonitor {
   // `status` returns the node's status, and is called only after the node has started. All references must outlive
   // this object.
   BootstrapMonitor(MemberEnvironment& env, const Settings& settings, const LogLines& log, const MemberBook& book,
-                   int64_t wait_micros, std::function<NodeStatus()> status)
+                   int64_t wait_micros, std::function<runtime::NodeStatus()> status)
       : env_(env),
         settings_(settings),
         log_(log),
@@ -48,12 +48,12 @@ class BootstrapMonitor {
   const Settings& settings_;
   const LogLines& log_;
   const MemberBook& book_;
-  const std::function<NodeStatus()> status_;
+  const std::function<runtime::NodeStatus()> status_;
   const int64_t wait_deadline_micros_;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
   std::string why_unavailable_;  // The reason is empty if the node participates or has not reported yet.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_BOOTSTRAP_MONITOR_H_

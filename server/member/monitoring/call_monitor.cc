@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Neither one burst nor a few impatient clients make a member unready.
@@ -93,11 +93,11 @@ void CallMonitor::Poll(int64_t now_micros, const State& state) {
 }
 
 void CallMonitor::Count(const RpcStatus& status, int64_t calls, int64_t micros) {
-  ServiceSummary& summary = period_.summary;
+  runtime::ServiceSummary& summary = period_.summary;
   summary.calls += calls;
   summary.slowest_micros = std::max(summary.slowest_micros, micros);
   // A client that cancels a call at once no longer wants its result.
-  if (status.ok() || (status.code == RpcCode::kCancelled && micros <= Baseline::Floor(unit_micros_))) return;
+  if (status.ok() || (status.code == RpcCode::kCancelled && micros <= runtime::Baseline::Floor(unit_micros_))) return;
   summary.failed += calls;
   if (IsRefusal(status)) return period_.AddRefusals(ReasonOf(status), calls);
   summary.error = ReasonOf(status);
@@ -106,8 +106,8 @@ void CallMonitor::Count(const RpcStatus& status, int64_t calls, int64_t micros) 
 void CallMonitor::OnClosed(const CallMeter& call, const RpcStatus& status) {
   Count(status, 1, call.micros());
   ++metered_;
-  const bool is_slow = call.micros() > Baseline::Ceiling(unit_micros_);
-  const bool has_failed = IsServerFailure(status, call.micros() > Baseline::Floor(unit_micros_));
+  const bool is_slow = call.micros() > runtime::Baseline::Ceiling(unit_micros_);
+  const bool has_failed = IsServerFailure(status, call.micros() > runtime::Baseline::Floor(unit_micros_));
   const bool is_dropped = has_failed && call.is_waiting();
   if (is_slow) ReportSlow(call, &status);
   if (is_dropped || (is_slow && call.longest_phase() == CallPhase::kWaiting)) ++period_.summary.queued;
@@ -161,4 +161,4 @@ std::string CallMonitor::Overload() const {
   return "overloaded: most calls are refused, or expire before their turn";
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "server/http/call_meter.h"
 #include "server/telemetry/symptom.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class CallMonitor {
  public:
@@ -29,7 +29,7 @@ class CallMonitor {
   void Poll(int64_t now_micros, const State& state);
   // A Period describes all calls that ended in a period, however they arrived.
   struct Period {
-    ServiceSummary summary;
+    runtime::ServiceSummary summary;
     std::map<std::string, int64_t> refusals;  // Counts the refused calls by their reason.
 
     // Adds to `refusals`, which keeps only a few reasons apart.
@@ -72,6 +72,6 @@ class CallMonitor {
   Overrun overrun_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_CALL_MONITOR_H_

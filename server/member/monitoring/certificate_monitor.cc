@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kDaySeconds = 24 * 3600;
@@ -35,4 +35,4 @@ void CertificateMonitor::AddMetrics(MetricsText& metrics) const {
   }
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -12,7 +12,7 @@
 #include "server/telemetry/log_lines.h"
 #include "server/telemetry/metrics.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class CertificateMonitor {
  public:
@@ -31,9 +31,9 @@ class CertificateMonitor {
   MemberEnvironment& env_;
   const LogLines& log_;
   const Certificates certificates_;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_CERTIFICATE_MONITOR_H_

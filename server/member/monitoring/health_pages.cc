@@ -10,7 +10,7 @@
 #include "server/member/space_guard.h"
 #include "server/member/zookeeper_port.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // As in etcd, a check may take about as long as a request, so that a member across an ocean passes it.
@@ -57,7 +57,7 @@ void HealthPages::TryRead(const std::shared_ptr<std::function<void(bool)>>& wait
                           const std::function<void(bool)>& end) {
   if (*waiting == nullptr) return;
   const auto answered = [this, waiting, end, term = node_.state().current_term,
-                         leader = node_.state().leader](const Answer& answer) {
+                         leader = node_.state().leader](const runtime::Answer& answer) {
     const State& state = node_.state();
     // A leader that has restarted or stepped down refuses the read before this member has given up on it.
     const bool is_electing = state.leader == kNoNode || state.leader != leader || state.current_term != term ||
@@ -65,7 +65,7 @@ void HealthPages::TryRead(const std::shared_ptr<std::function<void(bool)>>& wait
     if (answer.status.ok() || !is_electing || services_.figures().is_cut_off) return end(answer.status.ok());
     scheduler_.RunAfter(kReadAgainMicros, lifetime_.Guard([this, waiting, end] { TryRead(waiting, end); }));
   };
-  if (!node_.Read("", ReadLevel::kLinearizable, lifetime_.Guard(answered)).ok()) end(false);
+  if (!node_.Read("", runtime::ReadLevel::kLinearizable, lifetime_.Guard(answered)).ok()) end(false);
 }
 
 void HealthPages::ServeHealth(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
@@ -96,7 +96,7 @@ void HealthPages::ServeHealth(const HttpRequest& request, const std::shared_ptr<
 }
 
 HealthPages::Checks HealthPages::RunChecks(bool is_live) const {
-  const NodeStatus node = node_.status();
+  const runtime::NodeStatus node = node_.status();
   Checks checks;
   checks["serializable_read"] = std::string(node.stopped.message());
   if (is_live) return checks;
@@ -145,4 +145,4 @@ bool HealthPages::Serve(const HttpRequest& request, const std::shared_ptr<HttpRe
   return true;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

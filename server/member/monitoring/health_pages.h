@@ -21,15 +21,16 @@
 #include "server/member/publication.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ZooKeeperPort;
 
 class HealthPages {
  public:
   // All references must outlive this object. `zookeeper` is null if the member has no such port.
-  HealthPages(Scheduler& scheduler, const KvMachine& machine, const Services& services, const Publication& publication,
-              const Vitals& vitals, Group& node, ZooKeeperPort* zookeeper, bool is_observer)
+  HealthPages(runtime::Scheduler& scheduler, const KvMachine& machine, const Services& services,
+              const Publication& publication, const Vitals& vitals, runtime::Group& node, ZooKeeperPort* zookeeper,
+              bool is_observer)
       : scheduler_(scheduler),
         machine_(machine),
         services_(services),
@@ -57,19 +58,19 @@ class HealthPages {
   // Repeats the read during an election, until the callback in `waiting` has been taken.
   void TryRead(const std::shared_ptr<std::function<void(bool)>>& waiting, const std::function<void(bool)>& end);
 
-  Scheduler& scheduler_;
+  runtime::Scheduler& scheduler_;
   const KvMachine& machine_;
   const Services& services_;
   const Publication& publication_;
   const Vitals& vitals_;
-  Group& node_;
+  runtime::Group& node_;
   ZooKeeperPort* const zookeeper_;
   const bool is_observer_;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
   uint64_t successes_ = 0;
   uint64_t failures_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_HEALTH_PAGES_H_

@@ -4,7 +4,7 @@
 #include <array>
 #include <variant>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 struct Wording {
@@ -12,7 +12,7 @@ struct Wording {
   const char* check;
 };
 
-const Wording& WordingOf(StepTimes::Operation operation) {
+const Wording& WordingOf(runtime::StepTimes::Operation operation) {
   static constexpr auto kWordings = std::to_array<Wording>({
       {"slow sync", "the latency of the data directory's disk, and what else writes to it"},
       {"slow apply", "large transactions and deletions, the CPU, and with the disk engine the disk and --cache-bytes"},
@@ -25,10 +25,10 @@ const Wording& WordingOf(StepTimes::Operation operation) {
 
 LatencyMonitor::LatencyMonitor(const Settings& settings, const LogLines& log, PeerMonitor::NameOf name_of)
     : heartbeat_micros_(settings.heartbeat_micros),
-      unit_micros_(ReportUnitMicros(settings.election_timeout_micros)),
+      unit_micros_(runtime::ReportUnitMicros(settings.election_timeout_micros)),
       log_(log),
       name_of_(std::move(name_of)),
-      times_([this](const StepTimes::Sample& sample) { OnFinished(sample); }),
+      times_([this](const runtime::StepTimes::Sample& sample) { OnFinished(sample); }),
       blocked_loop_(log, unit_micros_, "blocked event loop"),
       silent_leader_(log, unit_micros_, "late heartbeats") {}
 
@@ -44,8 +44,8 @@ void LatencyMonitor::OnStep(const Input& input, const State& state, const Effect
 void LatencyMonitor::Poll(int64_t now_micros, const State& state) {
   CheckLoop(now_micros);
   int64_t sync_micros = 0;
-  times_.VisitOpen(now_micros, [this, &sync_micros](const StepTimes::Sample& sample) {
-    if (sample.operation == StepTimes::Operation::kSync) sync_micros = sample.micros();
+  times_.VisitOpen(now_micros, [this, &sync_micros](const runtime::StepTimes::Sample& sample) {
+    if (sample.operation == runtime::StepTimes::Operation::kSync) sync_micros = sample.micros();
     Judge(sample, /*is_finished=*/false);
   });
   stalls_.Poll(now_micros, sync_micros);
@@ -60,7 +60,7 @@ void LatencyMonitor::Poll(int64_t now_micros, const State& state) {
   for (auto& [key, watched] : watched_) watched.symptom.Poll(now_micros);
 }
 
-LatencyMonitor::Watched& LatencyMonitor::Find(const StepTimes::Sample& sample) {
+LatencyMonitor::Watched& LatencyMonitor::Find(const runtime::StepTimes::Sample& sample) {
   const std::pair key(sample.operation, sample.peer);
   if (const auto found = watched_.find(key); found != watched_.end()) return found->second;
   Symptom::Fields subject;
@@ -69,13 +69,13 @@ LatencyMonitor::Watched& LatencyMonitor::Find(const StepTimes::Sample& sample) {
   return watched_.emplace(key, Watched{{}, symptom}).first->second;
 }
 
-void LatencyMonitor::OnFinished(const StepTimes::Sample& sample) {
-  if (sample.operation == StepTimes::Operation::kSync) syncs_.Add(sample.micros());
-  if (sample.operation == StepTimes::Operation::kHeartbeat) round_trips_[sample.peer].Add(sample.micros());
+void LatencyMonitor::OnFinished(const runtime::StepTimes::Sample& sample) {
+  if (sample.operation == runtime::StepTimes::Operation::kSync) syncs_.Add(sample.micros());
+  if (sample.operation == runtime::StepTimes::Operation::kHeartbeat) round_trips_[sample.peer].Add(sample.micros());
   Judge(sample, /*is_finished=*/true);
 }
 
-void LatencyMonitor::Judge(const StepTimes::Sample& sample, bool is_finished) {
+void LatencyMonitor::Judge(const runtime::StepTimes::Sample& sample, bool is_finished) {
   Watched& watched = Find(sample);
   if (is_finished) watched.baseline.Learn(sample.micros(), unit_micros_);
   // The time for which this member did not run is not the fault of its disk or its peers.
@@ -101,7 +101,7 @@ void LatencyMonitor::CheckLoop(int64_t now_micros) {
 void LatencyMonitor::CheckLeader(int64_t now_micros, const State& state) {
   if (state.role == Role::kLeader) heard_ = kNoNode;
   const int64_t due = std::max(heard_micros_, awake_micros_) + heartbeat_micros_;
-  if (heard_ == kNoNode || now_micros - due <= Baseline::Ceiling(unit_micros_)) return;
+  if (heard_ == kNoNode || now_micros - due <= runtime::Baseline::Ceiling(unit_micros_)) return;
   silent_leader_.Observe(due, now_micros, [&] {
     return Symptom::Fields{{"member", name_of_(heard_)},
                            {"silent-for", SecondsText(now_micros - heard_micros_)},
@@ -109,4 +109,4 @@ void LatencyMonitor::CheckLeader(int64_t now_micros, const State& state) {
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

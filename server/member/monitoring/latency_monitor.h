@@ -15,7 +15,7 @@
 #include "server/telemetry/peer_monitor.h"
 #include "server/telemetry/symptom.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class LatencyMonitor {
  public:
@@ -27,9 +27,9 @@ class LatencyMonitor {
   void Poll(int64_t now_micros, const State& state);
 
   int64_t poll_micros() const { return stalls_.poll_micros(); }
-  const Stalls& stalls() const { return stalls_; }
-  const Durations& syncs() const { return syncs_; }
-  const std::map<NodeId, Durations>& round_trips() const { return round_trips_; }
+  const runtime::Stalls& stalls() const { return stalls_; }
+  const runtime::Durations& syncs() const { return syncs_; }
+  const std::map<NodeId, runtime::Durations>& round_trips() const { return round_trips_; }
   // Returns the age of the oldest unfinished sync at the last Poll, or 0.
   int64_t open_sync_micros() const { return stalls_.open_sync_micros(); }
   // Returns for how long the event loop has been blocked since the start.
@@ -37,13 +37,13 @@ class LatencyMonitor {
 
  private:
   struct Watched {
-    Baseline baseline;
+    runtime::Baseline baseline;
     Symptom symptom;
   };
 
-  Watched& Find(const StepTimes::Sample& sample);
-  void OnFinished(const StepTimes::Sample& sample);
-  void Judge(const StepTimes::Sample& sample, bool is_finished);
+  Watched& Find(const runtime::StepTimes::Sample& sample);
+  void OnFinished(const runtime::StepTimes::Sample& sample);
+  void Judge(const runtime::StepTimes::Sample& sample, bool is_finished);
   void CheckLoop(int64_t now_micros);
   void CheckLeader(int64_t now_micros, const State& state);
 
@@ -51,18 +51,18 @@ class LatencyMonitor {
   const int64_t unit_micros_;
   const LogLines& log_;
   const PeerMonitor::NameOf name_of_;
-  StepTimes times_;
-  Durations syncs_;
-  std::map<NodeId, Durations> round_trips_;
-  std::map<std::pair<StepTimes::Operation, NodeId>, Watched> watched_;
+  runtime::StepTimes times_;
+  runtime::Durations syncs_;
+  std::map<NodeId, runtime::Durations> round_trips_;
+  std::map<std::pair<runtime::StepTimes::Operation, NodeId>, Watched> watched_;
   Symptom blocked_loop_;
   Symptom silent_leader_;
-  Stalls stalls_{unit_micros_};
+  runtime::Stalls stalls_{unit_micros_};
   int64_t awake_micros_ = 0;  // The event loop was last blocked until this time.
   NodeId heard_;              // This is the last leader that was heard, or kNoNode if this member has led since.
   int64_t heard_micros_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_LATENCY_MONITOR_H_

@@ -7,19 +7,19 @@
 #include "absl/strings/str_cat.h"
 #include "server/member/service_options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kMemoryPollMicros = 1'000'000;
 
-const char* RemedyForCap(Account account) {
-  return account == Account::kWatches ? "raise --max-watch-bytes" : "raise --max-client-buffer-bytes";
+const char* RemedyForCap(runtime::Account account) {
+  return account == runtime::Account::kWatches ? "raise --max-watch-bytes" : "raise --max-client-buffer-bytes";
 }
 
 }  // namespace
 
-MemoryMonitor::MemoryMonitor(Scheduler& scheduler, const Settings& settings, const LogLines& log, SeldomLines& seldom,
-                             KvMachine& machine, Services& services)
+MemoryMonitor::MemoryMonitor(runtime::Scheduler& scheduler, const Settings& settings, const LogLines& log,
+                             SeldomLines& seldom, KvMachine& machine, Services& services)
     : settings_(settings),
       log_(log),
       seldom_(seldom),
@@ -43,20 +43,20 @@ void MemoryMonitor::LogForcedCloses(HttpService& service, const char* port) {
   };
 }
 
-void MemoryMonitor::OnStrike(MemoryStrike strike, Account account) {
-  if (strike == MemoryStrike::kResponseTooLarge) {
+void MemoryMonitor::OnStrike(runtime::MemoryStrike strike, runtime::Account account) {
+  if (strike == runtime::MemoryStrike::kResponseTooLarge) {
     seldom_.Warn("refused a response that is too large",
                  {{"remedy",
                    "read less at once, add memory, or raise --max-response-bytes (for ZooKeeper also "
                    "--max-client-buffer-bytes)"}});
     return;
   }
-  const bool is_capped = account != Account::kData && services_.memory()->is_capped(account);
-  const char* const what = strike == MemoryStrike::kRefusal ? "refused a client, because memory is short"
-                           : account == Account::kData
+  const bool is_capped = account != runtime::Account::kData && services_.memory()->is_capped(account);
+  const char* const what = strike == runtime::MemoryStrike::kRefusal ? "refused a client, because memory is short"
+                           : account == runtime::Account::kData
                                ? "ended a client's calls, because the pool cannot hold them beside the data"
                                : "ended the calls of a stalled client, because the client buffers are full";
-  seldom_.Warn(what, {{"account", std::string(kAccountNames[static_cast<size_t>(account)])},
+  seldom_.Warn(what, {{"account", std::string(runtime::kAccountNames[static_cast<size_t>(account)])},
                       {"remedy", is_capped ? RemedyForCap(account) : "add memory"}});
 }
 
@@ -72,7 +72,7 @@ absl::Status MemoryMonitor::OnLoading(uint64_t before_bytes, uint64_t bytes) con
 
 void MemoryMonitor::Poll() {
   timer_.Set(kMemoryPollMicros, [this] { Poll(); });
-  data_bytes_ = services_.memory()->used(Account::kData);
+  data_bytes_ = services_.memory()->used(runtime::Account::kData);
   const uint64_t bytes = settings_.read_memory_bytes();
   const uint64_t before_bytes = pool_bytes_.exchange(bytes);
   const bool has_changed = bytes != before_bytes;
@@ -87,4 +87,4 @@ void MemoryMonitor::Poll() {
   services_.ResizeMemory(bytes, settings_.keeps_on_disk ? cache_bytes : 0);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

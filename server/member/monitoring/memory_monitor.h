@@ -14,12 +14,12 @@
 #include "server/store/kv_machine.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class MemoryMonitor {
  public:
   // All references must outlive this object, and `machine` must restore no snapshot once it is destroyed.
-  MemoryMonitor(Scheduler& scheduler, const Settings& settings, const LogLines& log, SeldomLines& seldom,
+  MemoryMonitor(runtime::Scheduler& scheduler, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                 KvMachine& machine, Services& services);
   ~MemoryMonitor();
   MemoryMonitor(const MemoryMonitor&) = delete;
@@ -29,7 +29,7 @@ class MemoryMonitor {
   void LogForcedCloses(HttpService& service, const char* port);
 
  private:
-  void OnStrike(MemoryStrike strike, Account account);
+  void OnStrike(runtime::MemoryStrike strike, runtime::Account account);
   // This method runs on the thread that loads a snapshot.
   absl::Status OnLoading(uint64_t before_bytes, uint64_t bytes) const;
   void Poll();
@@ -42,9 +42,9 @@ class MemoryMonitor {
   std::atomic<uint64_t> pool_bytes_;
   std::atomic<uint64_t> data_bytes_ = 0;  // The present state stays in memory while a snapshot is loaded.
   uint64_t restores_ = 0;                 // The engine's cache was last sized after this many restores.
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_MEMORY_MONITOR_H_

@@ -16,7 +16,7 @@
 #include "server/member/space_guard.h"
 #include "server/member/zookeeper_port.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 std::string_view CodeName(size_t code) {
@@ -32,31 +32,33 @@ std::string_view CodeName(size_t code) {
 std::string_view TypeOf(const std::string& method) {
   std::string name = method.substr(1);
   std::replace(name.begin(), name.end(), '/', '.');
-  const auto* known = WirePool().FindMethodByName(name);
+  const auto* known = runtime::WirePool().FindMethodByName(name);
   if (known == nullptr) return "";
   if (known->client_streaming()) return known->server_streaming() ? "bidi_stream" : "client_stream";
   return known->server_streaming() ? "server_stream" : "unary";
 }
 
-void AddMemory(MetricsText& metrics, const MemoryBudget& memory) {
+void AddMemory(MetricsText& metrics, const runtime::MemoryBudget& memory) {
   const auto add_accounts = [&metrics](const auto& bytes_of) {
-    for (size_t i = 0; i < kAccountNames.size(); ++i) {
-      metrics.Value(static_cast<double>(bytes_of(static_cast<Account>(i))),
-                    {{"account", std::string(kAccountNames[i])}});
+    for (size_t i = 0; i < runtime::kAccountNames.size(); ++i) {
+      metrics.Value(static_cast<double>(bytes_of(static_cast<runtime::Account>(i))),
+                    {{"account", std::string(runtime::kAccountNames[i])}});
     }
   };
   metrics.Gauge("lockstep_memory_bytes", "Memory that is charged to each account of the budget.");
-  add_accounts([&memory](Account account) { return memory.used(account); });
+  add_accounts([&memory](runtime::Account account) { return memory.used(account); });
   metrics.Gauge("lockstep_memory_limit_bytes", "The size to which each account could grow now.");
   const size_t pool_bytes = memory.limits().total_bytes;
-  add_accounts([&](Account account) {
-    return account == Account::kData ? memory.limits().usual_data_bytes() : memory.used(account) + memory.room(account);
+  add_accounts([&](runtime::Account account) {
+    return account == runtime::Account::kData ? memory.limits().usual_data_bytes()
+                                              : memory.used(account) + memory.room(account);
   });
   metrics.Gauge("lockstep_memory_pool_bytes", "The memory that all accounts share.", static_cast<double>(pool_bytes));
   metrics.Gauge("lockstep_memory_waiting", "Requests and responses that wait for memory.",
                 static_cast<double>(memory.waiting()));
-  metrics.Gauge("lockstep_client_buffer_bytes", "Bytes of requests, open calls and responses buffered for clients.",
-                static_cast<double>(memory.held(Account::kRequests) + memory.held(Account::kResponses)));
+  metrics.Gauge(
+      "lockstep_client_buffer_bytes", "Bytes of requests, open calls and responses buffered for clients.",
+      static_cast<double>(memory.held(runtime::Account::kRequests) + memory.held(runtime::Account::kResponses)));
   metrics.Counter("lockstep_client_buffer_refusals_total", "Requests and watches that were refused for lack of memory.",
                   static_cast<double>(memory.refusals()));
   metrics.Counter("lockstep_client_buffer_evictions_total", "Streams and connections that were ended to free memory.",
@@ -79,7 +81,7 @@ std::string MetricsPage::Write() const {
 }
 
 void MetricsPage::AddServer(MetricsText& metrics) const {
-  const NodeStatus status = from_.node.status();
+  const runtime::NodeStatus status = from_.node.status();
   const ServiceFigures figures = from_.services.figures();
   const bool leads = status.role == Role::kLeader;
   metrics.Gauge("etcd_server_has_leader", "Whether a leader is known.", figures.has_leader);
@@ -278,4 +280,4 @@ void MetricsPage::AddCalls(MetricsText& metrics) const {
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -18,7 +18,7 @@
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/timed_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ZooKeeperPort;
 
@@ -31,7 +31,7 @@ class MetricsPage {
     const KvMachine& machine;
     const TimedMachine& timed_machine;
     const Services& services;
-    const Group& node;
+    const runtime::Group& node;
     const NodeMonitor& node_watch;
     const ClientServers& clients;
     const CertificateMonitor& certificates;
@@ -55,6 +55,6 @@ class MetricsPage {
   const Sources from_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_METRICS_PAGE_H_

@@ -9,7 +9,7 @@
 #include "server/etcd/service/member_id.h"
 #include "server/member/networks.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Returns the id as `etcdctl member list` prints it.
@@ -82,12 +82,12 @@ void NodeMonitor::OnStopped(const absl::Status& status) {
   env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { stopped_(status); }));
 }
 
-void NodeMonitor::OnConnected(NodeId peer, Channel channel) {
-  if (channel == Channel::kMessages) peers_.OnConnected(peer);
+void NodeMonitor::OnConnected(NodeId peer, runtime::Channel channel) {
+  if (channel == runtime::Channel::kMessages) peers_.OnConnected(peer);
 }
 
-void NodeMonitor::OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) {
-  if (channel == Channel::kMessages) peers_.OnDisconnected(peer, why, was_up);
+void NodeMonitor::OnDisconnected(NodeId peer, runtime::Channel channel, const absl::Status& why, bool was_up) {
+  if (channel == runtime::Channel::kMessages) peers_.OnDisconnected(peer, why, was_up);
 }
 
 void NodeMonitor::OnTornWrite(const std::string& message) { log_.Warn(message); }
@@ -104,4 +104,4 @@ void NodeMonitor::OnTrouble(const std::string& whom, const absl::Status& why) {
   LogRefusal(seldom_, "member", whom, why);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

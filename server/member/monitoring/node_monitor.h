@@ -19,9 +19,9 @@
 #include "server/telemetry/peer_monitor.h"
 #include "server/telemetry/snapshot_monitor.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-class NodeMonitor final : public NodeObserver {
+class NodeMonitor final : public runtime::NodeObserver {
  public:
   // `stopped` is called from a later task with the reason why the node has stopped permanently, and `removed`
   // when the node has learned of its removal. All references must outlive this object.
@@ -38,8 +38,8 @@ class NodeMonitor final : public NodeObserver {
   void OnFounding(const absl::Status& status) override;
   void OnStopped(const absl::Status& status) override;
   void OnRemoved(const absl::Status& /*why*/) override { removed_(); }
-  void OnConnected(NodeId peer, Channel channel) override;
-  void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;
+  void OnConnected(NodeId peer, runtime::Channel channel) override;
+  void OnDisconnected(NodeId peer, runtime::Channel channel, const absl::Status& why, bool was_up) override;
   void OnTornWrite(const std::string& message) override;
   void OnTrouble(const std::string& whom, const absl::Status& why) override;
 
@@ -62,7 +62,7 @@ class NodeMonitor final : public NodeObserver {
   BootstrapMonitor& founding_;
   const std::function<void(const absl::Status&)> stopped_;
   const std::function<void()> removed_;
-  Lifetime lifetime_;
+  runtime::Lifetime lifetime_;
   PeerMonitor peers_;
   LatencyMonitor latency_;
   SnapshotMonitor snapshots_;
@@ -73,6 +73,6 @@ class NodeMonitor final : public NodeObserver {
   bool slows_writes_ = false;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_NODE_MONITOR_H_

@@ -11,7 +11,7 @@
 #include "server/member/member_addresses.h"
 #include "server/member/members_page.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Adds the requesting member back to the /members response if the cluster may still need it for a quorum. A member
@@ -73,4 +73,4 @@ void Pages::ServeRecording(const HttpRequest& request, const std::shared_ptr<Htt
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

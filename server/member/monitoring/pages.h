@@ -18,12 +18,12 @@
 #include "server/member/monitoring/metrics_page.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Pages {
  public:
   // All references must outlive this object.
-  Pages(MemberEnvironment& env, const Settings& settings, const MemberBook& book, const Group& node,
+  Pages(MemberEnvironment& env, const Settings& settings, const MemberBook& book, const runtime::Group& node,
         HealthPages& health, const MetricsPage& metrics)
       : env_(env), settings_(settings), book_(book), node_(node), health_(health), metrics_(metrics) {}
 
@@ -36,13 +36,13 @@ class Pages {
   MemberEnvironment& env_;
   const Settings& settings_;
   const MemberBook& book_;
-  const Group& node_;
+  const runtime::Group& node_;
   HealthPages& health_;
   const MetricsPage& metrics_;
   std::deque<std::shared_ptr<HttpReply>> recording_replies_;  // These wait for `reader_`, in order.
   const std::unique_ptr<Executor> reader_ = env_.MakeExecutor();
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_PAGES_H_

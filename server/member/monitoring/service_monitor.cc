@@ -6,7 +6,7 @@
 #include "server/etcd/service/member_id.h"
 #include "server/member/service_options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 void ServiceMonitor::OnAlarm(uint64_t member, const std::string& type, bool is_active) {
   const std::string id = absl::StrCat(absl::Hex(member));
@@ -43,7 +43,7 @@ void ServiceMonitor::OnStoreTooLarge(int64_t fitting_bytes, bool must_stop) {
 }
 
 std::optional<absl::Status> ServiceMonitor::SnapshotResult() const {
-  const Driver* const driver = queries_.node().driver();
+  const runtime::Driver* const driver = queries_.node().driver();
   if (driver == nullptr) return absl::OkStatus();
   if (driver->is_taking_snapshot()) return std::nullopt;
   return driver->snapshot_error();
@@ -64,4 +64,4 @@ void ServiceMonitor::OnHasZnodes() {
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

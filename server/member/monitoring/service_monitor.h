@@ -17,14 +17,14 @@
 #include "server/member/member_book.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ServiceMonitor final : public ServiceObserver {
  public:
   // The node starts after this object, and answers these questions of the services.
   struct Queries {
     std::function<std::vector<std::string>()> problems;
-    std::function<Group&()> node;
+    std::function<runtime::Group&()> node;
   };
 
   // All references must outlive this object.
@@ -58,6 +58,6 @@ class ServiceMonitor final : public ServiceObserver {
   const Queries queries_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_SERVICE_MONITOR_H_

@@ -11,11 +11,11 @@
 #include "server/member/zookeeper_port.h"
 #include "server/telemetry/metrics.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 Vitals::Vitals(const Sources& sources)
     : from_(sources),
-      unit_micros_(ReportUnitMicros(sources.settings.election_timeout_micros)),
+      unit_micros_(runtime::ReportUnitMicros(sources.settings.election_timeout_micros)),
       calls_(sources.log, unit_micros_, sources.calls),
       stall_(sources.settings.election_timeout_micros),
       host_(sources.env.MonitorHost(sources.settings)),
@@ -27,14 +27,14 @@ Vitals::Vitals(const Sources& sources)
 void Vitals::Poll() {
   const int64_t now = from_.env.clock().ReadMonotonic().micros;
   timer_.Set(from_.node_monitor.latency().poll_micros(), [this] { Poll(); });
-  const Group& node = from_.node.group();
+  const runtime::Group& node = from_.node.group();
   host_->OnLoopRuns();
   from_.node_monitor.latency().Poll(now, node.state());
   calls_.Poll(now, node.state());
   stall_.Poll(node, from_.node_monitor.latency().poll_micros(), from_.machine.pauses());
   if (recorded_names_.empty()) RecordNames(now);
   if (now - period_begun_micros_ >= unit_micros_) EndPeriod(now);
-  if (Recorder* const recorder = from_.node.recorder()) {
+  if (runtime::Recorder* const recorder = from_.node.recorder()) {
     // The member refuses new data before any write fails, so its core does not notice a full disk.
     const absl::Status space = CheckSpace(node, from_.machine);
     if (std::exchange(was_full_, !space.ok()) == space.ok()) recorder->OnStorage(space);
@@ -47,14 +47,14 @@ void Vitals::Poll() {
 }
 
 void Vitals::RecordLog() const {
-  Recorder* const recorder = from_.node.recorder();
+  runtime::Recorder* const recorder = from_.node.recorder();
   if (recorder == nullptr) return;
-  for (LogNote& note : from_.log.TakeNotes()) recorder->Log(std::move(note));
+  for (runtime::LogNote& note : from_.log.TakeNotes()) recorder->Log(std::move(note));
 }
 
 void Vitals::RecordNames(int64_t now_micros) {
   constexpr int64_t kRepeatMicros = 30'000'000;
-  Recorder* const recorder = from_.node.recorder();
+  runtime::Recorder* const recorder = from_.node.recorder();
   if (recorder == nullptr || !recorder->status().ok() || !from_.node.group().has_driver())
     return recorded_names_.clear();
   std::map<NodeId, std::string> names;
@@ -62,7 +62,7 @@ void Vitals::RecordNames(int64_t now_micros) {
   names[from_.node.group().state().id] = from_.settings.name;
   if (names == recorded_names_ && now_micros - named_micros_ < kRepeatMicros) return;
   for (const auto& [id, name] : names) {
-    if (!name.empty()) recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, NameNote{id, name}.ToText());
+    if (!name.empty()) recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, runtime::NameNote{id, name}.ToText());
   }
   recorded_names_ = std::move(names);
   named_micros_ = now_micros;
@@ -71,7 +71,7 @@ void Vitals::RecordNames(int64_t now_micros) {
 void Vitals::EndPeriod(int64_t now_micros) {
   RecordNames(now_micros);
   CallMonitor::Period period = calls_.EndPeriod(std::exchange(period_begun_micros_, now_micros), now_micros);
-  ServiceSummary& summary = period.summary;
+  runtime::ServiceSummary& summary = period.summary;
   if (from_.zookeeper != nullptr) {
     auto served = from_.zookeeper->TakeServed();
     if (!served.error.empty() && (summary.error.empty() || served.failed > summary.failed))
@@ -83,13 +83,13 @@ void Vitals::EndPeriod(int64_t now_micros) {
   }
   const int64_t blocked = from_.node_monitor.latency().blocked_micros();
   summary.blocked_micros = blocked - std::exchange(blocked_before_micros_, blocked);
-  Recorder* const recorder = from_.node.recorder();
+  runtime::Recorder* const recorder = from_.node.recorder();
   if (recorder == nullptr) return;
   // Calls fail most while the disk does, which also suspends the recording.
   if (!recorder->status().ok()) return calls_.CarryOver(std::move(period));
   for (const auto& [reason, calls] : period.refusals)
-    recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, RefusalNote{calls, reason}.ToText());
-  if (summary != ServiceSummary()) recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, summary.ToText());
+    recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, runtime::RefusalNote{calls, reason}.ToText());
+  if (summary != runtime::ServiceSummary()) recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, summary.ToText());
 }
 
 std::map<std::string, std::string> Vitals::Checks() const {
@@ -114,4 +114,4 @@ void Vitals::AddMetrics(MetricsText& metrics) const {
   host_->AddMetrics(metrics);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

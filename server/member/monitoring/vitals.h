@@ -15,7 +15,7 @@
 #include "server/member/monitoring/node_monitor.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ZooKeeperPort;
 
@@ -54,7 +54,7 @@ class Vitals {
   CallMonitor calls_;
   ApplyStall stall_;
   const std::unique_ptr<HostMonitor> host_;
-  Timer timer_;
+  runtime::Timer timer_;
   int64_t period_begun_micros_;
   int64_t blocked_before_micros_ = 0;
   std::map<NodeId, std::string> recorded_names_;
@@ -63,6 +63,6 @@ class Vitals {
   bool was_full_ = false;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_VITALS_H_

@@ -19,17 +19,18 @@
 #include "server/member/restore/zookeeper_import.h"
 #include "server/zookeeper/files/snapshot_reader.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr size_t kPieceBytes = 1 << 20;
 constexpr uint64_t kScratchCacheBytes = 64 << 20;
 
 // Copies a pipe to an unlinked temporary file, because a backup is read more than once.
-absl::StatusOr<FileInput> Spool(const Descriptor& pipe, const std::string& path, const RestoreContext& context) {
+absl::StatusOr<FileInput> Spool(const runtime::Descriptor& pipe, const std::string& path,
+                                const RestoreContext& context) {
   const std::string name = absl::StrCat(kRestoreDirectory, "/input");
   const std::string place = context.files.PlaceOf(name);
-  auto copy = OpenDescriptor(SystemCalls::Kernel(), place, O_RDWR | O_CREAT | O_TRUNC);
+  auto copy = runtime::OpenDescriptor(runtime::SystemCalls::Kernel(), place, O_RDWR | O_CREAT | O_TRUNC);
   if (!copy.ok()) return copy.status();
   if (absl::Status status = context.files.Remove(name); !status.ok()) return status;
   std::string piece(kPieceBytes, '\0');
@@ -37,17 +38,17 @@ absl::StatusOr<FileInput> Spool(const Descriptor& pipe, const std::string& path,
     context.progress.Report("receiving the backup", offset);
     const ssize_t count = pipe.calls().Read(pipe.fd(), piece.data(), piece.size());
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return ErrnoStatus(errno, path, "read");
+    if (count < 0) return runtime::ErrnoStatus(errno, path, "read");
     if (count == 0) return InputOfFile(*std::move(copy), place);
     const std::string_view bytes(piece.data(), static_cast<size_t>(count));
-    if (absl::Status status = WriteAll(**copy, place, offset, bytes); !status.ok()) return status;
+    if (absl::Status status = runtime::WriteAll(**copy, place, offset, bytes); !status.ok()) return status;
     offset += bytes.size();
   }
 }
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenFile(const std::string& path, bool is_regular, bool skip_hash_check,
-                                                         const RestoreContext& context) {
-  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenFile(const std::string& path, bool is_regular,
+                                                                  bool skip_hash_check, const RestoreContext& context) {
+  auto file = runtime::OpenDescriptor(runtime::SystemCalls::Kernel(), path, O_RDONLY);
   if (!file.ok()) return file.status();
   auto input = is_regular ? InputOfFile(*std::move(file), path) : Spool(**file, path, context);
   if (!input.ok()) return input.status();
@@ -68,10 +69,10 @@ absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenScratchEngine(const Rest
   return kvsm::DiskDatabase::Open(options);
 }
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::string& directory,
-                                                                  const RestoreContext& context) {
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const std::string& directory,
+                                                                           const RestoreContext& context) {
   const std::string path = EtcdDatabasePath(directory);
-  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
+  auto file = runtime::OpenDescriptor(runtime::SystemCalls::Kernel(), path, O_RDONLY);
   if (!file.ok()) return file.status();
   // The lock is held until the database and the WAL have been read, because `input` keeps the file open.
   if (flock((*file)->fd(), LOCK_SH | LOCK_NB) != 0) {
@@ -84,10 +85,11 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::str
   if (!database.ok()) return database.status();
   auto scratch = OpenScratchEngine(context);
   if (!scratch.ok()) return scratch.status();
-  EtcdReplay replay{.wal_directory = directory + "/member/wal",
-                    .read_file = [](const std::string& file) { return ReadWhole(SystemCalls::Kernel(), file); },
-                    .scratch = *std::move(scratch),
-                    .back_off = [] { std::this_thread::sleep_for(std::chrono::milliseconds(100)); }};
+  EtcdReplay replay{
+      .wal_directory = directory + "/member/wal",
+      .read_file = [](const std::string& file) { return runtime::ReadWhole(runtime::SystemCalls::Kernel(), file); },
+      .scratch = *std::move(scratch),
+      .back_off = [] { std::this_thread::sleep_for(std::chrono::milliseconds(100)); }};
   // A listing error is ignored here. It leaves the list empty, which ReplayEtcdWal reports as a missing WAL.
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(replay.wal_directory, error)) {
@@ -103,7 +105,7 @@ absl::StatusOr<std::vector<std::string>> ListDirectory(const std::string& direct
        entry.increment(error)) {
     names.push_back(entry->path().filename());
   }
-  if (error) return ErrnoStatus(error.value(), directory, "list");
+  if (error) return runtime::ErrnoStatus(error.value(), directory, "list");
   return names;
 }
 
@@ -112,7 +114,7 @@ absl::StatusOr<FileInput> OpenForReading(const std::string& path) {
   if (const auto status = std::filesystem::status(path, error); !error && !is_regular_file(status)) {
     return absl::DataLossError(path + ": this is not a regular file");
   }
-  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
+  auto file = runtime::OpenDescriptor(runtime::SystemCalls::Kernel(), path, O_RDONLY);
   if (!file.ok()) return file.status();
   return InputOfFile(*std::move(file), path);
 }
@@ -134,18 +136,18 @@ absl::StatusOr<zookeeper::files::Recovered> RecoverLive(const std::string& path,
 
 }  // namespace
 
-absl::StatusOr<FileInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path) {
-  const auto size = SizeOf(*file, path);
+absl::StatusOr<FileInput> InputOfFile(std::shared_ptr<const runtime::Descriptor> file, const std::string& path) {
+  const auto size = runtime::SizeOf(*file, path);
   if (!size.ok()) return size.status();
   return FileInput{*size, [file = std::move(file), path](uint64_t offset, std::span<char> out) {
-                     const auto read = ReadAll(*file, path, offset, out);
+                     const auto read = runtime::ReadAll(*file, path, offset, out);
                      if (!read.ok() || *read == out.size()) return read.status();
                      return absl::UnavailableError(absl::StrCat(path, " shrank while it was being read"));
                    }};
 }
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
-                                                           const RestoreContext& context) {
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
+                                                                    const RestoreContext& context) {
   std::error_code error;
   const std::filesystem::file_status status = std::filesystem::status(path, error);
   const bool is_etcd = std::filesystem::exists(EtcdDatabasePath(path), error);
@@ -170,4 +172,4 @@ absl::Status RehearseZooKeeperImport(const std::string& path, const RestoreOptio
   return ReportZooKeeperImport([&] { return RecoverLive(path, options); }, settings, log);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -11,21 +11,21 @@
 #include "server/member/restore/backup_file.h"
 #include "server/member/restore_options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns an input that reads all of `file` and keeps it open. `path` is used in error messages.
-absl::StatusOr<FileInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path);
+absl::StatusOr<FileInput> InputOfFile(std::shared_ptr<const runtime::Descriptor> file, const std::string& path);
 
 // Opens the input at `path`, and returns its content as a snapshot.
 // Errors: FailedPrecondition with advice for the operator; DataLoss with the location of the damage; file errors.
-absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
-                                                           const RestoreContext& context);
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
+                                                                    const RestoreContext& context);
 
 // Logs what an import of ZooKeeper's dataDir or snapshot at `path` would log, and writes nothing. ZooKeeper may be
 // running. Errors: those of OpenBackup.
 absl::Status RehearseZooKeeperImport(const std::string& path, const RestoreOptions& options, const Settings& settings,
                                      const LogLines& log);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_POSIX_BACKUP_PATH_H_

@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/posix/system_calls.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int kDaysOfYear = 365;
@@ -58,7 +58,7 @@ template <typename Write>
 bool WriteWhole(const std::string& path, const Write& write) {
   const std::string fresh = path + ".new";
   std::remove(fresh.c_str());
-  const int fd = SystemCalls::Kernel().Open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  const int fd = runtime::SystemCalls::Kernel().Open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   Stream file(fd < 0 ? nullptr : fdopen(fd, "w"));
   const bool written = file != nullptr && write(file.get()) && std::fflush(file.get()) == 0;
   return written && std::rename(fresh.c_str(), path.c_str()) == 0;
@@ -66,8 +66,8 @@ bool WriteWhole(const std::string& path, const Write& write) {
 
 }  // namespace
 
-absl::StatusOr<TlsFiles> MakeCertificate(const std::string& folder, const std::string& host, int years_valid) {
-  TlsFiles files{.certificate = folder + "/cert.pem", .key = folder + "/key.pem"};
+absl::StatusOr<runtime::TlsFiles> MakeCertificate(const std::string& folder, const std::string& host, int years_valid) {
+  runtime::TlsFiles files{.certificate = folder + "/cert.pem", .key = folder + "/key.pem"};
   std::error_code error;
   const bool is_made = std::filesystem::exists(files.certificate, error) && std::filesystem::exists(files.key, error);
   if (error) return absl::UnavailableError(absl::StrCat(folder, ": cannot be examined: ", error.message()));
@@ -92,4 +92,4 @@ absl::StatusOr<TlsFiles> MakeCertificate(const std::string& folder, const std::s
   return files;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

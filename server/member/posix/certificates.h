@@ -7,12 +7,13 @@
 #include "absl/status/statusor.h"
 #include "runtime/posix/tls.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Creates a key and a self-signed certificate for `host` in `folder`, or reuses the existing ones. They provide
 // encryption but no authentication.
-absl::StatusOr<TlsFiles> MakeCertificate(const std::string& folder, const std::string& host, int years_valid = 1);
+absl::StatusOr<runtime::TlsFiles> MakeCertificate(const std::string& folder, const std::string& host,
+                                                  int years_valid = 1);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_POSIX_CERTIFICATES_H_

@@ -11,10 +11,10 @@
 #include "traces/frame.h"
 #include "traces/recording_reader.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
-absl::Status RecordLastWords(SystemCalls& calls, const Clock& clock, const std::string& directory,
-                             const std::vector<LogNote>& logged) {
+absl::Status RecordLastWords(runtime::SystemCalls& calls, const runtime::Clock& clock, const std::string& directory,
+                             const std::vector<runtime::LogNote>& logged) {
   constexpr size_t kLastLinesMax = 8;
   const auto files = traces::RecordingFiles(directory);
   if (!files.ok()) return files.status();
@@ -30,20 +30,20 @@ absl::Status RecordLastWords(SystemCalls& calls, const Clock& clock, const std::
   absl::Status status = traces::AppendFrame(header, &bytes);
   const auto add = [&](traces::proto::NoteKind kind, const std::string& words) {
     traces::proto::Record record;
-    FillNote(clock, kind, kNoNode, words, *record.mutable_note());
+    runtime::FillNote(clock, kind, kNoNode, words, *record.mutable_note());
     status.Update(traces::AppendFrame(record, &bytes));
   };
-  for (const LogNote& line : std::span(logged).last(std::min(logged.size(), kLastLinesMax)))
+  for (const runtime::LogNote& line : std::span(logged).last(std::min(logged.size(), kLastLinesMax)))
     add(traces::proto::NOTE_KIND_OTHER, line.ToText());
   add(traces::proto::NOTE_KIND_FAILED, logged.back().message);
   if (!status.ok()) return status;
   // The file is not synced, because failing syncs may be the reason for the exit.
-  const std::string path = Ring::PathOf(directory, recording.file());
+  const std::string path = runtime::Ring::PathOf(directory, recording.file());
   const int fd = calls.Open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) return ErrnoStatus(errno, path, "create");
-  if (calls.Write(fd, bytes.data(), bytes.size()) < 0) status = ErrnoStatus(errno, path, "write");
+  if (fd < 0) return runtime::ErrnoStatus(errno, path, "create");
+  if (calls.Write(fd, bytes.data(), bytes.size()) < 0) status = runtime::ErrnoStatus(errno, path, "write");
   calls.Close(fd);
   return status;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

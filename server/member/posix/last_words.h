@@ -10,13 +10,13 @@
 #include "runtime/posix/system_calls.h"
 #include "runtime/timing/recorded_notes.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Adds a file to the recording in `directory`. It holds the last few of `logged`, and says that the member has failed
 // with the last one. Any thread may call it. Errors: I/O errors; NotFound if nothing has been recorded or logged.
-absl::Status RecordLastWords(SystemCalls& calls, const Clock& clock, const std::string& directory,
-                             const std::vector<LogNote>& logged);
+absl::Status RecordLastWords(runtime::SystemCalls& calls, const runtime::Clock& clock, const std::string& directory,
+                             const std::vector<runtime::LogNote>& logged);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_POSIX_LAST_WORDS_H_

@@ -15,17 +15,17 @@
 #include "runtime/posix/file_calls.h"
 #include "server/member/service_options.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // Returns NotFound only if there is no such file.
 absl::StatusOr<std::string> ReadKernelFile(const std::string& path) {
-  const auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
+  const auto file = runtime::OpenDescriptor(runtime::SystemCalls::Kernel(), path, O_RDONLY);
   if (!file.ok()) return file.status();
   std::string text;
   std::array<char, 4096> piece{};
   while (const ssize_t count = read((*file)->fd(), piece.data(), piece.size())) {
-    if (count < 0 && errno != EINTR) return ErrnoStatus(errno, path, "read");
+    if (count < 0 && errno != EINTR) return runtime::ErrnoStatus(errno, path, "read");
     if (count > 0) text.append(piece.data(), static_cast<size_t>(count));
   }
   return text;
@@ -72,7 +72,7 @@ absl::Status LowerToCgroups(const std::string& root, uint64_t& limit) {
 // Holds the cgroups' limit at the last reading that succeeded.
 std::atomic<uint64_t> cgroup_limit_bytes = 0;
 
-constexpr uint64_t kNoCap = MemoryLimits::kNone * 2;
+constexpr uint64_t kNoCap = runtime::MemoryLimits::kNone * 2;
 
 uint64_t PoolBytes() {
   // This leaves room for what no account counts: stacks, the log's cache, and freed memory that is too scattered for a
@@ -139,4 +139,4 @@ void DeriveZooKeeperLimits(Settings& settings) {
   options.response_bytes_max = std::clamp<uint64_t>(wanted, options.request_bytes_max + 1024, INT32_MAX / 2);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

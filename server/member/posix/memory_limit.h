@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Reads and remembers the limits of the process's cgroup and its ancestors. A member must not start if this fails,
 // because the functions below would have no limit to go by. `root` is the directory that holds proc/ and sys/.
@@ -40,6 +40,6 @@ uint64_t ZooKeeperBufferBytes(const Settings& settings);
 // Requires: those budgets and the ZooKeeper server's request limit have their final values.
 void DeriveZooKeeperLimits(Settings& settings);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_POSIX_MEMORY_LIMIT_H_

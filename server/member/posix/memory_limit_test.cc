@@ -7,7 +7,7 @@
 #include <fstream>
 #include <string>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class MemoryLimitTest : public testing::Test {
@@ -77,4 +77,4 @@ TEST_F(MemoryLimitTest, WithoutCgroupsTheMachineIsTheLimit) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -28,12 +28,12 @@
 #include "server/member/posix/watchdog.h"
 #include "server/telemetry/metrics.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 class ThreadExecutor final : public Executor {
  public:
-  explicit ThreadExecutor(EventLoop& loop) : loop_(loop) {}
+  explicit ThreadExecutor(runtime::EventLoop& loop) : loop_(loop) {}
   ~ThreadExecutor() override { lifetime_.End(); }
 
   void Run(std::function<void()> work, std::function<void()> done) override {
@@ -45,16 +45,16 @@ class ThreadExecutor final : public Executor {
   }
 
  private:
-  EventLoop& loop_;
-  Lifetime lifetime_;
-  Worker worker_;
+  runtime::EventLoop& loop_;
+  runtime::Lifetime lifetime_;
+  runtime::Worker worker_;
 };
 
 // Open files accept writes even after they have been deleted, so this lock reports the deletion of its directory.
 class DescriptorLock final : public DirectoryLock {
  public:
-  DescriptorLock(EventLoop& loop, std::shared_ptr<const DirectoryHandle> directory,
-                 std::unique_ptr<Descriptor> descriptor, std::function<void()> deleted)
+  DescriptorLock(runtime::EventLoop& loop, std::shared_ptr<const runtime::DirectoryHandle> directory,
+                 std::unique_ptr<runtime::Descriptor> descriptor, std::function<void()> deleted)
       : directory_(std::move(directory)),
         descriptor_(std::move(descriptor)),
         deleted_(std::move(deleted)),
@@ -76,22 +76,22 @@ class DescriptorLock final : public DirectoryLock {
     timer_.Set(kPollMicros, [this] { HasNoLinks() ? deleted_() : Poll(); });
   }
 
-  const std::shared_ptr<const DirectoryHandle> directory_;
-  const std::unique_ptr<Descriptor> descriptor_;
+  const std::shared_ptr<const runtime::DirectoryHandle> directory_;
+  const std::unique_ptr<runtime::Descriptor> descriptor_;
   const std::function<void()> deleted_;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
 class PosixNode final : public RunningNode {
  public:
-  explicit PosixNode(std::unique_ptr<Node> node) : node_(std::move(node)) {}
+  explicit PosixNode(std::unique_ptr<runtime::Node> node) : node_(std::move(node)) {}
 
-  Group& group() override { return node_->group(); }
-  Recorder* recorder() override { return node_->recorder(); }
+  runtime::Group& group() override { return node_->group(); }
+  runtime::Recorder* recorder() override { return node_->recorder(); }
   std::vector<absl::Status> exposed_directories() const override { return node_->exposed_folders(); }
 
  private:
-  const std::unique_ptr<Node> node_;
+  const std::unique_ptr<runtime::Node> node_;
 };
 
 }  // namespace
@@ -99,11 +99,12 @@ class PosixNode final : public RunningNode {
 std::unique_ptr<Executor> PosixEnvironment::MakeExecutor() { return std::make_unique<ThreadExecutor>(loop_); }
 
 std::unique_ptr<HostMonitor> PosixEnvironment::MonitorHost(const Settings& settings) {
-  return std::make_unique<Watchdog>(log_, settings.data_dir, ReportUnitMicros(settings.election_timeout_micros));
+  return std::make_unique<Watchdog>(log_, settings.data_dir,
+                                    runtime::ReportUnitMicros(settings.election_timeout_micros));
 }
 
 void PosixEnvironment::AddProcessMetrics(MetricsText& metrics) const {
-  const LoopTurns& turns = loop_.turns();
+  const runtime::LoopTurns& turns = loop_.turns();
   metrics.Counter("lockstep_turns_total", "Event loop iterations. Heartbeats and clients wait while one runs.",
                   static_cast<double>(turns.count));
   metrics.Counter("lockstep_turns_long_total", "Event loop iterations longer than 20 ms.",
@@ -124,22 +125,22 @@ void PosixEnvironment::Exit() {
 }
 
 std::string PosixEnvironment::Resolve(const std::string& path) const {
-  const std::shared_ptr<const DirectoryHandle> locked = locked_.lock();
+  const std::shared_ptr<const runtime::DirectoryHandle> locked = locked_.lock();
   if (locked == nullptr || !(path + "/").starts_with(locked_name_ + "/")) return path;
   return locked->path() + path.substr(locked_name_.size());
 }
 
-absl::StatusOr<std::unique_ptr<Files>> PosixEnvironment::OpenDirectory(const std::string& path) {
-  auto files = PosixFiles::Make(loop_, Resolve(path), SyncMethod::kThread);
+absl::StatusOr<std::unique_ptr<runtime::Files>> PosixEnvironment::OpenDirectory(const std::string& path) {
+  auto files = runtime::PosixFiles::Make(loop_, Resolve(path), runtime::SyncMethod::kThread);
   if (!files.ok()) return files.status();
-  return std::unique_ptr<Files>(*std::move(files));
+  return std::unique_ptr<runtime::Files>(*std::move(files));
 }
 
 absl::StatusOr<std::unique_ptr<DirectoryLock>> PosixEnvironment::LockDirectory(const std::string& path) {
-  LOCKSTEP_RETURN_IF_ERROR(DirectoryHandle::CheckProc());
-  LOCKSTEP_RETURN_IF_ERROR(MakeFolders(loop_.calls(), Resolve(path)));
-  const auto directory = std::make_shared<const DirectoryHandle>(Resolve(path));
-  auto lock = LockFolder(directory->path(), loop_.calls());
+  LOCKSTEP_RETURN_IF_ERROR(runtime::DirectoryHandle::CheckProc());
+  LOCKSTEP_RETURN_IF_ERROR(runtime::MakeFolders(loop_.calls(), Resolve(path)));
+  const auto directory = std::make_shared<const runtime::DirectoryHandle>(Resolve(path));
+  auto lock = runtime::LockFolder(directory->path(), loop_.calls());
   if (!lock.ok()) return lock.status();
   if (locked_.expired()) {
     locked_name_ = path;
@@ -153,7 +154,7 @@ absl::StatusOr<std::unique_ptr<DirectoryLock>> PosixEnvironment::LockDirectory(c
 }
 
 absl::Status PosixEnvironment::MakePrivate(const std::string& path) {
-  return KeepPrivate(loop_.calls(), Resolve(path));
+  return runtime::KeepPrivate(loop_.calls(), Resolve(path));
 }
 
 absl::StatusOr<bool> PosixEnvironment::Exists(const std::string& path) {
@@ -186,18 +187,18 @@ void PosixEnvironment::RemoveIfEmpty(const std::string& path) {
 }
 
 absl::StatusOr<std::string> PosixEnvironment::ReadFile(const std::string& path) {
-  return ReadWhole(loop_.calls(), Resolve(path));
+  return runtime::ReadWhole(loop_.calls(), Resolve(path));
 }
 
 absl::StatusOr<FileInput> PosixEnvironment::OpenInput(const std::string& path) {
-  auto file = OpenDescriptor(loop_.calls(), Resolve(path), O_RDONLY);
+  auto file = runtime::OpenDescriptor(loop_.calls(), Resolve(path), O_RDONLY);
   if (!file.ok()) return file.status();
   return InputOfFile(*std::move(file), path);
 }
 
 absl::Status PosixEnvironment::WriteFile(const std::string& directory, const std::string& name,
                                          std::string_view content) {
-  return ReplaceFile(loop_.calls(), Resolve(directory), name, content);
+  return runtime::ReplaceFile(loop_.calls(), Resolve(directory), name, content);
 }
 
 HttpResponse PosixEnvironment::ServeRecordingPage(const std::string& directory, const HttpRequest& request) {
@@ -223,12 +224,12 @@ absl::StatusOr<ClientNetworks> PosixEnvironment::OpenClientNetworks(const Settin
 }
 
 absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const Settings& settings,
-                                                                         const GroupOptions& options,
+                                                                         const runtime::GroupOptions& options,
                                                                          const NodeParts& parts) {
   const auto tls = MakePeerTls(settings);
   if (!tls.ok()) return tls.status();
-  NodeOptions node_options;
-  static_cast<GroupOptions&>(node_options) = options;
+  runtime::NodeOptions node_options;
+  static_cast<runtime::GroupOptions&>(node_options) = options;
   if (tls->has_value()) {
     node_options.tls = (*tls)->files;
     node_options.tls_policy = (*tls)->policy;
@@ -245,18 +246,18 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
         !settings.joins && std::ranges::any_of(settings.initial_cluster, [&member](const auto& founder) {
           return !founder.second.empty() && ParseUrl(founder.second.front()).value_or(Url()).address == member.second;
         });
-    return !is_in_flags && !CheckAddress("addresses", member.second, /*needs_port=*/true).ok();
+    return !is_in_flags && !runtime::CheckAddress("addresses", member.second, /*needs_port=*/true).ok();
   });
   const std::string recording = node_options.directory + "/recording";
   const bool has_salt = !settings.answers_salt.empty();
   const auto salted = settings.records_answers ? SaltedFileUpdate(recording, has_salt) : std::nullopt;
-  auto node = Node::Start(loop_, node_options, parts.machine, &parts.observer);
+  auto node = runtime::Node::Start(loop_, node_options, parts.machine, &parts.observer);
   if (!node.ok()) return node.status();
   recording_directory_ = recording;
   is_recording_ = (*node)->recorder() != nullptr;
   // No client has been served yet. A member with a salt may go on without the file, and then serves less.
   if (salted.has_value()) {
-    const absl::Status status = ReplaceFile(loop_.calls(), recording, kSaltedName, *salted);
+    const absl::Status status = runtime::ReplaceFile(loop_.calls(), recording, kSaltedName, *salted);
     if (!status.ok() && !has_salt) return status;
     if (!status.ok())
       log_.Warn("/recording will refuse the recorded responses", {{"why", std::string(status.message())}});
@@ -264,4 +265,4 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
   return std::make_unique<PosixNode>(*std::move(node));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

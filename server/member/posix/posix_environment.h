@@ -16,25 +16,25 @@
 #include "server/member/posix/recording_page.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class PosixEnvironment final : public MemberEnvironment {
  public:
   // `loop` and `log` must outlive this object. Exit() calls `halt`, which must not return. If `halt` is null, Exit()
   // ends the process.
-  PosixEnvironment(EventLoop& loop, const LogLines& log, std::function<void()> halt = nullptr)
+  PosixEnvironment(runtime::EventLoop& loop, const LogLines& log, std::function<void()> halt = nullptr)
       : loop_(loop), log_(log), halt_(std::move(halt)), entropy_(loop.calls()) {}
 
-  Clock& clock() override { return loop_; }
-  Scheduler& scheduler() override { return loop_; }
-  Entropy& entropy() override { return entropy_; }
+  runtime::Clock& clock() override { return loop_; }
+  runtime::Scheduler& scheduler() override { return loop_; }
+  runtime::Entropy& entropy() override { return entropy_; }
   std::unique_ptr<Executor> MakeExecutor() override;
   void AddProcessMetrics(MetricsText& metrics) const override;
   std::unique_ptr<HostMonitor> MonitorHost(const Settings& settings) override;
   FileUsage file_usage() const override { return ReadFileUsage(); }
   [[noreturn]] void Exit() override;
 
-  absl::StatusOr<std::unique_ptr<Files>> OpenDirectory(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<runtime::Files>> OpenDirectory(const std::string& path) override;
   absl::StatusOr<std::unique_ptr<DirectoryLock>> LockDirectory(const std::string& path) override;
   absl::Status MakePrivate(const std::string& path) override;
   absl::StatusOr<bool> Exists(const std::string& path) override;
@@ -52,25 +52,25 @@ class PosixEnvironment final : public MemberEnvironment {
   absl::StatusOr<PeerNetwork> OpenPeerNetwork(const Settings& settings, SeldomLines& log) override;
   absl::StatusOr<ClientNetworks> OpenClientNetworks(const Settings& settings, SeldomLines& log,
                                                     ClientPortEvents events) override;
-  absl::StatusOr<std::unique_ptr<RunningNode>> StartNode(const Settings& settings, const GroupOptions& options,
+  absl::StatusOr<std::unique_ptr<RunningNode>> StartNode(const Settings& settings, const runtime::GroupOptions& options,
                                                          const NodeParts& parts) override;
 
  private:
   // Returns a path that leads into the locked data directory, even if that has been renamed.
   std::string Resolve(const std::string& path) const;
 
-  EventLoop& loop_;
+  runtime::EventLoop& loop_;
   const LogLines& log_;
   const std::function<void()> halt_;
-  PosixEntropy entropy_;
+  runtime::PosixEntropy entropy_;
   RecordingPage recording_page_;
   std::string recording_directory_;
   std::atomic<bool> is_recording_{false};  // It is set after `recording_directory_`, which any thread may then read.
   // These describe the outermost directory that is locked.
   std::string locked_name_;
-  std::weak_ptr<const DirectoryHandle> locked_;
+  std::weak_ptr<const runtime::DirectoryHandle> locked_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_POSIX_POSIX_ENVIRONMENT_H_

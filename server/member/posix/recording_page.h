@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "server/http/http_pages.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 inline constexpr const char* kRecordingPath = "/recording";
 inline constexpr const char* kSaltedName = "salted";
@@ -52,6 +52,6 @@ class RecordingPage {
 // Parses the file list that RecordingPage returns. Errors: InvalidArgument.
 absl::StatusOr<std::vector<RecordingFile>> ParseRecordingList(const std::string& text);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_

@@ -11,23 +11,23 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // PeerTls holds the certificates and the policy for connections between members.
 struct PeerTls {
-  TlsFiles files;
-  TlsPolicy policy;
+  runtime::TlsFiles files;
+  runtime::TlsPolicy policy;
 };
 // Returns nullopt if members use no TLS. Fails if automatic certificates cannot be generated.
 absl::StatusOr<std::optional<PeerTls>> MakePeerTls(const Settings& settings);
 
 // The next two functions implement the network methods of MemberEnvironment. `loop`, `log` and `seldom` outlive the
 // networks.
-absl::StatusOr<PeerNetwork> OpenTcpPeerNetwork(EventLoop& loop, const Settings& settings, const LogLines& log,
+absl::StatusOr<PeerNetwork> OpenTcpPeerNetwork(runtime::EventLoop& loop, const Settings& settings, const LogLines& log,
                                                SeldomLines& seldom);
-absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Settings& settings, const LogLines& log,
-                                                     SeldomLines& seldom, ClientPortEvents events);
+absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(runtime::EventLoop& loop, const Settings& settings,
+                                                     const LogLines& log, SeldomLines& seldom, ClientPortEvents events);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_POSIX_TCP_NETWORKS_H_

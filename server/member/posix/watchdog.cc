@@ -7,7 +7,7 @@
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/symptom.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 Watchdog::Watchdog(const LogLines& log, std::string directory, int64_t period_micros)
     : log_(log), period_micros_(period_micros), disk_(std::move(directory)) {
@@ -39,6 +39,6 @@ void Watchdog::Run() {
   }
 }
 
-void Watchdog::AddMetrics(MetricsText& metrics) const { DiskSpace::AddMetrics(metrics, std::array{&disk_}); }
+void Watchdog::AddMetrics(MetricsText& metrics) const { runtime::DiskSpace::AddMetrics(metrics, std::array{&disk_}); }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -13,7 +13,7 @@
 #include "server/member/environment.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class Watchdog final : public HostMonitor {
  public:
@@ -33,13 +33,13 @@ class Watchdog final : public HostMonitor {
   const int64_t period_micros_;
   // The thread counts its own periods instead of reading a clock, so a pause of the whole process is no hang.
   std::atomic<int64_t> silent_periods_ = 0;
-  DiskSpace disk_;
+  runtime::DiskSpace disk_;
   std::mutex mutex_;
   std::condition_variable stopping_;
   bool is_stopping_ = false;  // The mutex guards this field.
   std::thread thread_;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_POSIX_WATCHDOG_H_

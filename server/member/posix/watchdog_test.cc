@@ -9,7 +9,7 @@
 
 #include "server/telemetry/metrics.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 TEST(WatchdogTest, ReportsALoopThatHasNotComeBack) {
@@ -28,4 +28,4 @@ TEST(WatchdogTest, ReportsALoopThatHasNotComeBack) {
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

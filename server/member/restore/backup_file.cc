@@ -9,7 +9,7 @@
 #include "server/etcd/files/etcd_state.h"
 #include "server/etcd/restore/staging.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // A backup is either an etcd database, or a Lockstep snapshot (kvsm/image.h) followed by zero padding and the
@@ -23,7 +23,7 @@ absl::Status In(const std::string& path, const absl::Status& status) {
 }
 
 // InputSource streams the whole of a FileInput as a snapshot.
-class InputSource final : public SnapshotSource {
+class InputSource final : public runtime::SnapshotSource {
  public:
   explicit InputSource(FileInput input) : input_(std::move(input)) {}
 
@@ -83,8 +83,9 @@ absl::StatusOr<std::unique_ptr<EtcdState>> ReadEtcdDatabase(const std::string& p
   return state;
 }
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& path, FileInput input,
-                                                           bool skip_hash_check, const RestoreContext& context) {
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ReadBackup(const std::string& path, FileInput input,
+                                                                    bool skip_hash_check,
+                                                                    const RestoreContext& context) {
   const auto front = ReadRange(input, 0, std::min<uint64_t>(input.size, BboltReader::kProbeBytes));
   if (!front.ok()) return front.status();
   const bool is_etcds = BboltReader::IsOne(*front);
@@ -110,9 +111,9 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& pa
   const uint64_t size_at = input.size - sizeof(uint64_t);
   const auto size = ReadRange(input, size_at, sizeof(uint64_t));
   if (!size.ok()) return size.status();
-  input.size = LoadLittle<uint64_t>(size->data());
+  input.size = runtime::LoadLittle<uint64_t>(size->data());
   if (input.size > size_at) return unknown;
   return std::make_unique<InputSource>(Reporting(std::move(input), "reading the backup", 1, context.progress));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -13,7 +13,7 @@
 #include "server/member/restore/restore_progress.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class EtcdState;
 struct Settings;
@@ -22,7 +22,7 @@ struct Settings;
 struct RestoreContext {
   // `files` is rooted at the data directory, on which BeginRestore has run. Temporary files go into its restore
   // directory.
-  Files& files;
+  runtime::Files& files;
   RestoreProgress& progress;
   const LogLines& log;
   // Names ZooKeeper's dataLogDir, if a ZooKeeper server is imported and its transaction log is not in its dataDir.
@@ -32,13 +32,14 @@ struct RestoreContext {
 };
 
 // Verifies and opens the backup in `input`. `path` names it in errors. Errors: DataLoss; file I/O errors.
-absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& path, FileInput input,
-                                                           bool skip_hash_check, const RestoreContext& context);
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ReadBackup(const std::string& path, FileInput input,
+                                                                    bool skip_hash_check,
+                                                                    const RestoreContext& context);
 
 // Opens an etcd database that has no SHA-256 at its end. Errors: DataLoss; file I/O errors.
 absl::StatusOr<std::unique_ptr<EtcdState>> ReadEtcdDatabase(const std::string& path, FileInput input,
                                                             const RestoreContext& context);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_BACKUP_FILE_H_

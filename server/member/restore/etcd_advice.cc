@@ -10,7 +10,7 @@
 #include "nlohmann/json.hpp"
 #include "server/etcd/files/bbolt_reader.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 std::map<std::string, std::vector<std::string>> ReadEtcdMembers(MemberEnvironment& env, const std::string& directory) {
   auto input = env.OpenInput(EtcdDatabasePath(directory));
   if (!input.ok()) return {};
@@ -66,4 +66,4 @@ absl::Status RefuseEtcdDirectory(MemberEnvironment& env, const Settings& setting
   return absl::FailedPreconditionError(message);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

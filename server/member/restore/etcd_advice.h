@@ -10,7 +10,7 @@
 #include "server/member/environment.h"
 #include "server/member/settings.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Returns the path of the database in an etcd data directory.
 inline std::string EtcdDatabasePath(const std::string& directory) { return directory + "/member/snap/db"; }
@@ -24,6 +24,6 @@ std::map<std::string, std::vector<std::string>> ReadEtcdMembers(MemberEnvironmen
 // yields one cluster.
 absl::Status RefuseEtcdDirectory(MemberEnvironment& env, const Settings& settings);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_ETCD_ADVICE_H_

@@ -11,7 +11,7 @@
 #include "server/etcd/service/passwords.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int kBcryptCost = 10;
@@ -20,14 +20,14 @@ constexpr int kWriteAttempts = 600;
 // ReplayedImage is the state of a stopped etcd member.
 class ReplayedImage final : public ForeignImage {
  public:
-  explicit ReplayedImage(std::unique_ptr<SnapshotSource> image) : image_(std::move(image)) {}
+  explicit ReplayedImage(std::unique_ptr<runtime::SnapshotSource> image) : image_(std::move(image)) {}
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override { return image_->Read(bytes_wanted); }
   bool is_complete() const override { return true; }
   // etcd only carries the znodes of a backup along.
   bool keeps_sessions() const override { return false; }
 
  private:
-  const std::unique_ptr<SnapshotSource> image_;
+  const std::unique_ptr<runtime::SnapshotSource> image_;
 };
 
 // Returns DataLoss if the WAL lacks its end. The database and the entries of `wal` reach up to `last_index`.
@@ -78,8 +78,8 @@ absl::StatusOr<EtcdLog> ReadWal(const EtcdReplay& replay, uint64_t after) {
 
 // Hashes a password that etcd 3.4 wrote to its WAL in plain text. The salt is the request's unique id rather than
 // a random number, because all members that import the same entry must compute the same hash.
-std::string HashLoggedPassword(const proto::EtcdEntry& entry, const std::string& password) {
-  proto::EtcdCommand command;
+std::string HashLoggedPassword(const runtime::proto::EtcdEntry& entry, const std::string& password) {
+  runtime::proto::EtcdCommand command;
   if (!CanBeHashed(password) || !command.ParseFromString(entry.data())) return "";
   return HashPassword(password, kBcryptCost, {command.header().id(), entry.index()});
 }
@@ -96,8 +96,8 @@ absl::Status Flush(const EtcdReplay& replay, kvsm::Machine& machine) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& database, const EtcdReplay& replay,
-                                                              const LogLines& log) {
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ReplayEtcdWal(EtcdState& database, const EtcdReplay& replay,
+                                                                       const LogLines& log) {
   const auto wal = ReadWal(replay, database.log_index());
   if (!wal.ok()) return wal.status();
   const uint64_t last_index = database.log_index() + wal->entries().size();
@@ -108,7 +108,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
   machine.OnRestored();
   kvsm::Machine& state = *machine.state();
   if (absl::Status status = Flush(replay, state); !status.ok()) return status;
-  for (const proto::EtcdEntry& entry : wal->entries()) {
+  for (const runtime::proto::EtcdEntry& entry : wal->entries()) {
     ApplyEtcdEntry(
         entry, [&entry](const std::string& password) { return HashLoggedPassword(entry, password); }, state);
     if (absl::Status status = Flush(replay, state); !status.ok()) return status;
@@ -126,4 +126,4 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
   return std::make_unique<ReplayedImage>(machine.Freeze());
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

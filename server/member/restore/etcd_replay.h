@@ -13,7 +13,7 @@
 #include "server/etcd/files/etcd_state.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 struct EtcdReplay {
   std::string wal_directory;
@@ -29,9 +29,9 @@ struct EtcdReplay {
 // Loads `database`, applies the later entries of the WAL, and returns a snapshot of the resulting state. Equal
 // inputs yield equal snapshots. Errors: FailedPrecondition if there is no WAL; DataLoss with the location of the
 // damage; file errors.
-absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& database, const EtcdReplay& replay,
-                                                              const LogLines& log);
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ReplayEtcdWal(EtcdState& database, const EtcdReplay& replay,
+                                                                       const LogLines& log);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_ETCD_REPLAY_H_

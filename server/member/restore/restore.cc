@@ -14,14 +14,14 @@
 #include "server/member/service_options.h"
 #include "server/member/stale_files.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr const char* kMemberFile = "member.json";
 
 // Returns true if the directory holds a restore that may be replaced, and false if it is unused.
 // Errors: FailedPrecondition if it holds anything that a restore would destroy.
-absl::StatusOr<bool> CheckDirectory(MemberEnvironment& env, Files& files, const std::string& directory) {
+absl::StatusOr<bool> CheckDirectory(MemberEnvironment& env, runtime::Files& files, const std::string& directory) {
   const auto plan = ReadPlan(files);
   if (plan.ok() && plan->members.size() > 1) {
     return absl::FailedPreconditionError(
@@ -59,7 +59,7 @@ absl::Status MoveFormerMemberAside(MemberEnvironment& env, const std::string& di
 
 // Removes what an interrupted restore has installed. This must precede BeginRestore, because only the plan shows that
 // those files are not a member's.
-absl::Status UndoInstallation(Files& files) {
+absl::Status UndoInstallation(runtime::Files& files) {
   const absl::Status plan = ReadPlan(files).status();
   if (!plan.ok()) return absl::IsAborted(plan) || absl::IsDataLoss(plan) ? absl::OkStatus() : plan;
   absl::Status status = files.Remove(kMemberFile);
@@ -136,7 +136,7 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   if (!lock.ok()) return lock.status();
   const auto opened = env.OpenDirectory(directory);
   if (!opened.ok()) return opened.status();
-  Files& files = **opened;
+  runtime::Files& files = **opened;
   if (absl::Status status = MoveFormerMemberAside(env, directory, log); !status.ok()) return status;
   const auto had_node_directory = env.Exists(directory + "/member");
   if (!had_node_directory.ok()) return had_node_directory.status();
@@ -194,4 +194,4 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   return absl::OkStatus();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

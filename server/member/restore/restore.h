@@ -16,10 +16,10 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Opens the backup at `path` as an image. posix/backup_path.h has the function that lockstepd uses.
-using BackupOpener = std::function<absl::StatusOr<std::unique_ptr<SnapshotSource>>(
+using BackupOpener = std::function<absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>>(
     const std::string& path, bool skip_hash_check, const RestoreContext& context)>;
 
 // Restores what is at `path` into the data directory of the member that `settings` describe. The directory must be
@@ -33,6 +33,6 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
 // then left as it is; those of the disk.
 absl::Status MarkFailedRestore(MemberEnvironment& env, const std::string& directory);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_RESTORE_H_

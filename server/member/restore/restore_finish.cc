@@ -14,7 +14,7 @@
 #include "server/member/networks.h"
 #include "server/member/restore/restored_member.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 constexpr int64_t kReportMicros = 500'000;
@@ -28,7 +28,7 @@ std::map<NodeId, std::string> AddressesOf(const RestorePlan& plan) {
   return addresses;
 }
 
-absl::Status CleanUp(MemberEnvironment& env, Files& files, const std::string& directory) {
+absl::Status CleanUp(MemberEnvironment& env, runtime::Files& files, const std::string& directory) {
   absl::Status status = EndRestore(files);
   if (status.ok()) env.RemoveTree(absl::StrCat(directory, "/", kRestoreDirectory)).IgnoreError();
   return status;
@@ -39,7 +39,7 @@ absl::Status CleanUp(MemberEnvironment& env, Files& files, const std::string& di
 class RestoreWait final : public PendingRestore {
  public:
   RestoreWait(MemberEnvironment& env, const Settings& settings, const LogLines& log,
-              std::unique_ptr<DirectoryLock> lock, std::unique_ptr<Files> files, Completion done)
+              std::unique_ptr<DirectoryLock> lock, std::unique_ptr<runtime::Files> files, runtime::Completion done)
       : env_(env),
         settings_(settings),
         log_(log),
@@ -97,13 +97,13 @@ class RestoreWait final : public PendingRestore {
   const Settings& settings_;
   const LogLines& log_;
   const std::unique_ptr<DirectoryLock> lock_;
-  const std::unique_ptr<Files> files_;
-  Completion done_;
+  const std::unique_ptr<runtime::Files> files_;
+  runtime::Completion done_;
   SeldomLines seldom_;
   EventLimiter limiter_;
-  std::unique_ptr<Network> network_;
+  std::unique_ptr<runtime::Network> network_;
   std::unique_ptr<Rendezvous> rendezvous_;
-  Timer timer_;
+  runtime::Timer timer_;
 };
 
 // Returns an error if the directory holds the snapshot of an unfinished restore, but not the restore's state file.
@@ -135,11 +135,12 @@ absl::Status UnfinishedRestoreError(MemberEnvironment& env, const std::string& d
                          kRestoreStateFile, ". Otherwise restore into an empty directory")
           : "Run 'lockstepd restore' again before you start this member, or empty the directory to start without the "
             "backup";
-  return WithRemedy(absl::FailedPreconditionError(absl::StrCat(why, ". ", advice)), {Remedy::Action::kRestore});
+  return runtime::WithRemedy(absl::FailedPreconditionError(absl::StrCat(why, ". ", advice)),
+                             {runtime::Remedy::Action::kRestore});
 }
 
-absl::Status InstallMember(MemberEnvironment& env, Files& files, const std::string& directory, const RestorePlan& plan,
-                           RestoreProgress& progress) {
+absl::Status InstallMember(MemberEnvironment& env, runtime::Files& files, const std::string& directory,
+                           const RestorePlan& plan, RestoreProgress& progress) {
   if (absl::Status status = CheckNoMemberHasRun(files, directory); !status.ok()) return status;
   absl::Status status = InstallRestore(
       files, env.entropy(), plan, [&progress](uint64_t bytes) { progress.Report("installing the snapshot", bytes); });
@@ -155,7 +156,7 @@ absl::Status InstallMember(MemberEnvironment& env, Files& files, const std::stri
 }
 
 absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment& env, const Settings& settings,
-                                                              const LogLines& log, Completion done) {
+                                                              const LogLines& log, runtime::Completion done) {
   const std::string& directory = settings.data_dir;
   if (absl::Status status = UnpackRestoredMember(env, directory, log); !status.ok()) return status;
   const auto is_restoring = env.HasContent(absl::StrCat(directory, "/", kRestoreStateFile));
@@ -165,7 +166,7 @@ absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment&
   if (!lock.ok()) return lock.status();
   auto opened = env.OpenDirectory(directory);
   if (!opened.ok()) return opened.status();
-  Files& files = **opened;
+  runtime::Files& files = **opened;
   auto plan = ReadPlan(files);
   // Another process may have finished the restore just before this one took the lock.
   if (absl::IsNotFound(plan.status())) return nullptr;
@@ -203,4 +204,4 @@ absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment&
   return Finished(InstallMember(env, files, directory, *plan, progress));
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -15,7 +15,7 @@
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // A PendingRestore waits for the other members of a restored cluster. Destroying it stops the wait, which resumes
 // when the member next starts.
@@ -31,16 +31,16 @@ class PendingRestore {
 // Errors: FailedPrecondition, with advice for the operator, if the restore was interrupted; disk errors; a failure
 // to listen on the peer URLs.
 absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment& env, const Settings& settings,
-                                                              const LogLines& log, Completion done);
+                                                              const LogLines& log, runtime::Completion done);
 
 // Returns FailedPrecondition with `why`, followed by advice for a directory whose restore has left no usable plan.
 absl::Status UnfinishedRestoreError(MemberEnvironment& env, const std::string& directory, const std::string& why);
 
 // Writes the node's files and member.json, and ends the restore. `files` is rooted at `directory`, whose lock the
 // caller holds. Requires: the restored members have agreed on a cluster id (`plan.founding.formed`).
-absl::Status InstallMember(MemberEnvironment& env, Files& files, const std::string& directory, const RestorePlan& plan,
-                           RestoreProgress& progress);
+absl::Status InstallMember(MemberEnvironment& env, runtime::Files& files, const std::string& directory,
+                           const RestorePlan& plan, RestoreProgress& progress);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_RESTORE_FINISH_H_

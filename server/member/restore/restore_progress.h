@@ -11,12 +11,12 @@
 #include "runtime/clock.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class RestoreProgress {
  public:
   // `clock` and `log` must outlive this object.
-  RestoreProgress(const Clock& clock, const LogLines& log) : clock_(clock), log_(log) {}
+  RestoreProgress(const runtime::Clock& clock, const LogLines& log) : clock_(clock), log_(log) {}
 
   // Reports that `step`, a string literal, has handled `bytes` of at most `total_bytes`. A total of 0 means that the
   // total is unknown.
@@ -36,11 +36,11 @@ class RestoreProgress {
  private:
   static constexpr int64_t kIntervalMicros = 1'000'000;
 
-  const Clock& clock_;
+  const runtime::Clock& clock_;
   const LogLines& log_;
   std::map<std::string_view, int64_t> next_micros_;  // Maps each step to the time of its next log line.
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_RESTORE_PROGRESS_H_

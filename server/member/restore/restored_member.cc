@@ -7,12 +7,12 @@
 #include "server/etcd/restore/staging.h"
 #include "server/member/stale_files.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 std::string PackedPath(const std::string& name) { return absl::StrCat(kPackedDirectory, "/", name); }
 
-absl::Status MoveDurably(Files& files, const std::string& from, const std::string& to) {
+absl::Status MoveDurably(runtime::Files& files, const std::string& from, const std::string& to) {
   absl::Status status = files.Rename(from, to);
   if (status.ok()) status = files.SyncDirectory(kPackedDirectory);
   return status.ok() ? files.SyncDirectory("") : status;
@@ -22,18 +22,18 @@ absl::Status MoveDurably(Files& files, const std::string& from, const std::strin
 
 // The one file in the packed directory enters it last, and leaves it first. While it is there, everything beside
 // `member/` is therefore stale.
-absl::Status PackRestoredMember(Files& files, bool is_installed) {
+absl::Status PackRestoredMember(runtime::Files& files, bool is_installed) {
   absl::Status status = files.MakeDirectory(kPackedDirectory);
   if (!status.ok()) return status;
   if (is_installed) return MoveDurably(files, "member.json", PackedPath("member.json"));
   // Without this file, release 0.3.0 would create an empty member here. The installation replaces it.
-  status = ReplaceFile(files, "member", "identity", "lockstep restore, format 2\n");
+  status = runtime::ReplaceFile(files, "member", "identity", "lockstep restore, format 2\n");
   if (status.ok()) status = MoveDurably(files, kRestoreDirectory, PackedPath(kRestoreDirectory));
   return status.ok() ? MoveDurably(files, kRestoreStateFile, PackedPath(kRestoreStateFile)) : status;
 }
 
-absl::Status CheckNoMemberHasRun(Files& files, const std::string& data_dir) {
-  const auto stamps = ReadStamps(files, "member");
+absl::Status CheckNoMemberHasRun(runtime::Files& files, const std::string& data_dir) {
+  const auto stamps = runtime::ReadStamps(files, "member");
   if (!stamps.ok() || stamps->empty()) return stamps.status();
   return absl::FailedPreconditionError(
       absl::StrCat(data_dir, " holds an unfinished restore, but its member/ is that of a member that has run. No file ",
@@ -41,13 +41,14 @@ absl::Status CheckNoMemberHasRun(Files& files, const std::string& data_dir) {
                    kRestoreStateFile, " and ", kRestoreDirectory));
 }
 
-absl::Status CheckRestoredAlone(Files& files, const std::string& data_dir) {
-  const auto stamps = ReadStamps(files, "member");
+absl::Status CheckRestoredAlone(runtime::Files& files, const std::string& data_dir) {
+  const auto stamps = runtime::ReadStamps(files, "member");
   if (!stamps.ok()) return stamps.status();
   const auto log = files.List("member/log");
   if (!log.ok() && !absl::IsNotFound(log.status())) return log.status();
-  const bool would_replace_log = log.ok() && !log->empty() &&
-                                 !absl::IsNotFound(files.Open(PackedPath(kRestoreStateFile), OpenMode::kRead).status());
+  const bool would_replace_log =
+      log.ok() && !log->empty() &&
+      !absl::IsNotFound(files.Open(PackedPath(kRestoreStateFile), runtime::OpenMode::kRead).status());
   if (stamps->empty() && !would_replace_log) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       data_dir,
@@ -65,7 +66,7 @@ absl::Status UnpackRestoredMember(MemberEnvironment& env, const std::string& dat
   if (!lock.ok()) return lock.status();
   const auto opened = env.OpenDirectory(data_dir);
   if (!opened.ok()) return opened.status();
-  Files& files = **opened;
+  runtime::Files& files = **opened;
   absl::Status status = CheckRestoredAlone(files, data_dir);
   // An earlier process may have died before it synced a move.
   for (const char* directory : {kPackedDirectory, ""}) {
@@ -83,4 +84,4 @@ absl::Status UnpackRestoredMember(MemberEnvironment& env, const std::string& dat
   return status;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

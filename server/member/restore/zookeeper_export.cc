@@ -10,7 +10,7 @@
 #include "server/etcd/restore/staging.h"
 #include "server/zookeeper/files/snapshot_writer.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 using zookeeper::files::SnapshotWriter;
@@ -22,23 +22,23 @@ constexpr size_t kExportPieceBytes = 1 << 20;
 
 // An AppendedFile keeps its first error.
 struct AppendedFile {
-  AppendedFile(Files& files, const std::string& path) : file(files.Open(path, OpenMode::kCreate)) {}
+  AppendedFile(runtime::Files& files, const std::string& path) : file(files.Open(path, runtime::OpenMode::kCreate)) {}
 
   void Append(std::string_view bytes) {
     if (status.ok()) status = (*file)->Write(std::exchange(size, size + bytes.size()), bytes);
   }
 
-  const absl::StatusOr<std::unique_ptr<File>> file;
+  const absl::StatusOr<std::unique_ptr<runtime::File>> file;
   absl::Status status = file.status();
   uint64_t size = 0;
 };
 
 class Export final : private kvsm::ImageParser::Handler {
  public:
-  explicit Export(Files& files)
+  explicit Export(runtime::Files& files)
       : files_(files), sections_{{{files, "sessions"}, {files, "acls"}, {files, "nodes"}, {files, "ephemerals"}}} {}
 
-  absl::Status Read(SnapshotSource& backup) {
+  absl::Status Read(runtime::SnapshotSource& backup) {
     kvsm::ImageParser parser(*this);
     for (bool has_ended = false; !has_ended;) {
       const auto piece = backup.Read(kExportPieceBytes);
@@ -71,7 +71,7 @@ class Export final : private kvsm::ImageParser::Handler {
     absl::Status status = snapshot.status.ok() ? (*snapshot.file)->Sync() : snapshot.status;
     const std::string epoch = absl::StrCat(zookeeper::files::EpochOf(writer_.zxid()));
     for (const char* name : {"acceptedEpoch", "currentEpoch"}) {
-      if (status.ok()) status = ReplaceFile(files_, kZooKeeperDirectory, name, epoch);
+      if (status.ok()) status = runtime::ReplaceFile(files_, kZooKeeperDirectory, name, epoch);
     }
     return status;
   }
@@ -109,7 +109,7 @@ class Export final : private kvsm::ImageParser::Handler {
     return absl::OkStatus();
   }
 
-  Files& files_;
+  runtime::Files& files_;
   std::array<AppendedFile, SnapshotWriter::kSections> sections_;
   SnapshotWriter writer_;
   bool has_keys_ = false;
@@ -163,4 +163,4 @@ absl::Status ExportToZooKeeper(MemberEnvironment& env, const std::string& path, 
   return status;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

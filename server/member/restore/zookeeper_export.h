@@ -9,7 +9,7 @@
 #include "server/member/restore/restore.h"
 #include "server/telemetry/log_lines.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 // Creates `directory`/version-2 atomically and durably, from the backup at `path`. It needs disk space for two
 // snapshots, and memory that does not grow with the number of znodes. If it leaves ephemeral nodes out, it first blocks
@@ -18,6 +18,6 @@ namespace lockstep::runtime {
 absl::Status ExportToZooKeeper(MemberEnvironment& env, const std::string& path, const BackupOpener& open,
                                const std::string& directory, const LogLines& log);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_ZOOKEEPER_EXPORT_H_

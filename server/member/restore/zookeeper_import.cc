@@ -10,7 +10,7 @@
 #include "server/zookeeper/files/conversion.h"
 #include "server/zookeeper/hashes.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // ZnodeImage streams a snapshot (kvsm/image.h) of a state that contains only znodes.
@@ -67,9 +67,9 @@ zookeeper::files::ServingLimits ServingLimitsOf(const Settings* settings) {
           .quota_bytes = settings->quota_bytes};
 }
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> ImageOf(absl::StatusOr<zookeeper::files::Recovered> recovered,
-                                                        bool is_complete, const Settings* settings,
-                                                        const LogLines& log) {
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ImageOf(absl::StatusOr<zookeeper::files::Recovered> recovered,
+                                                                 bool is_complete, const Settings* settings,
+                                                                 const LogLines& log) {
   if (!recovered.ok()) return recovered.status();
   is_complete = is_complete && !recovered->lacks_writes;
   if (recovered->lacks_writes) {
@@ -96,10 +96,9 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ImageOf(absl::StatusOr<zookeeper
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zookeeper::files::FileSystem& file_system,
-                                                                       const std::string& directory,
-                                                                       bool skip_hash_check,
-                                                                       const RestoreContext& context) {
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ReadZooKeeperDirectory(
+    const zookeeper::files::FileSystem& file_system, const std::string& directory, bool skip_hash_check,
+    const RestoreContext& context) {
   uint64_t bytes = 0;
   const auto open = [&](const std::string& path) -> absl::StatusOr<FileInput> {
     auto input = file_system.open(path);
@@ -118,8 +117,8 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zoo
   return ImageOf(std::move(recovered), /*is_complete=*/!skip_hash_check, context.settings, context.log);
 }
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, FileInput input,
-                                                                      const RestoreContext& context) {
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, FileInput input,
+                                                                               const RestoreContext& context) {
   uint64_t bytes = 0;
   return ImageOf(zookeeper::files::RecoverSnapshot(path, ReportingReads(std::move(input), bytes, context.progress)),
                  /*is_complete=*/false, context.settings, context.log);
@@ -132,4 +131,4 @@ absl::Status ReportZooKeeperImport(const ZooKeeperRecovery& recover, const Setti
   return ImageOf(std::move(recovered), /*is_complete=*/true, &settings, log).status();
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

@@ -8,8 +8,8 @@ namespace {
 
 std::string NameOf(uint32_t server) { return absl::StrCat("m", server); }
 
-void DrawSettings(const World& world, runtime::Settings& options) {
-  using Of = runtime::Settings;
+void DrawSettings(const World& world, server::Settings& options) {
+  using Of = server::Settings;
   Settings<Of> draws(world, "Settings", options);
   draws.Declare("heartbeat_micros", &Of::heartbeat_micros);
   draws.Declare("election_timeout_micros", &Of::election_timeout_micros);
@@ -54,14 +54,14 @@ bool HasZooKeeperPort(const Context& context, uint32_t server, const CommandLine
   return (context.tuning.zookeeper_servers & Only(server)) != 0 && !line.is_old_release;
 }
 
-runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
-                             const CommandLine& line) {
+server::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
+                            const CommandLine& line) {
   const Scenario& scenario = context.world.scenario;
-  runtime::Settings settings;
+  server::Settings settings;
   settings.name = NameOf(server);
   settings.data_dir = kDataDirectory;
   settings.listen_clients = {{.address = ClientAddress(server, cluster)}};
-  settings.client_urls = {runtime::FormatUrl(settings.listen_clients.front())};
+  settings.client_urls = {server::FormatUrl(settings.listen_clients.front())};
   settings.listen_metrics = {{.address = MetricsAddress(server)}};
   settings.listen_peers = {{.address = StackWires::Address(server)}};
   settings.peer_urls = {PeerUrl(server)};

@@ -42,8 +42,8 @@ bool HasZooKeeperPort(const Context& context, uint32_t server, const CommandLine
 // Returns how often an idle watch reports its progress in a calm run.
 inline int64_t ProgressNotifyMicros(const Scenario& scenario) { return scenario.election_timeout_micros; }
 
-runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
-                             const CommandLine& line);
+server::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
+                            const CommandLine& line);
 
 }  // namespace lockstep::sim::member
 

@@ -24,8 +24,11 @@ class Machine;
 
 namespace lockstep::runtime {
 struct Command;
-struct Settings;
 }  // namespace lockstep::runtime
+
+namespace lockstep::server {
+struct Settings;
+}  // namespace lockstep::server
 
 namespace lockstep::znodes::model {
 class Model;
@@ -121,7 +124,7 @@ struct Context : StackContext {
   std::string last_failed_call;
   int64_t last_failed_micros = 0;
   // If this is set, it changes the settings of each member that starts.
-  std::function<void(runtime::Settings&)> change_settings;
+  std::function<void(server::Settings&)> change_settings;
   // If this is set, it is called when a member begins a clean shutdown.
   std::function<void()> before_shutdown;
   // If this is set, it is called when a member slows down in the middle of a command.

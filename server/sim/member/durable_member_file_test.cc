@@ -16,7 +16,7 @@ namespace {
 class DurableMemberFileTest : public testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(runtime::WriteMemberFile(process, "data", {.cluster_id = 7, .self = {1, 0}, .name = "m1"}).ok());
+    ASSERT_TRUE(server::WriteMemberFile(process, "data", {.cluster_id = 7, .self = {1, 0}, .name = "m1"}).ok());
     files = process.OpenDirectory("data").value();
   }
 
@@ -39,7 +39,7 @@ class DurableMemberFileTest : public testing::Test {
 TEST_F(DurableMemberFileTest, AnInterruptedMoveOfStaleFilesIsMadeDurable) {
   ASSERT_TRUE(files->MakeDirectory("stale-1").ok() && files->Rename("member.json", "stale-1/member.json").ok());
 
-  ASSERT_TRUE(runtime::MoveStaleFilesAside(process, "data", runtime::LogLines(runtime::LogLevel::kError)).ok());
+  ASSERT_TRUE(server::MoveStaleFilesAside(process, "data", server::LogLines(server::LogLevel::kError)).ok());
   EXPECT_FALSE(Survives("data/member.json"));
   EXPECT_TRUE(Survives("data/stale-1/member.json"));
 }
@@ -51,9 +51,9 @@ TEST_F(DurableMemberFileTest, AStartMakesTheMemberFileDurable) {
   ASSERT_TRUE(files->Rename("unfinished", "member.json").ok());
   ASSERT_FALSE(Survives("data/member.json"));
 
-  const runtime::LogLines log(runtime::LogLevel::kError);
-  const runtime::Settings settings{.name = "m1", .data_dir = "data"};
-  ASSERT_EQ(runtime::MemberData::Open(process, settings, log).status(), absl::OkStatus());
+  const server::LogLines log(server::LogLevel::kError);
+  const server::Settings settings{.name = "m1", .data_dir = "data"};
+  ASSERT_EQ(server::MemberData::Open(process, settings, log).status(), absl::OkStatus());
   EXPECT_TRUE(Survives("data/member.json"));
 }
 

@@ -43,20 +43,20 @@ void HoldFormerMembers(const Context& context, const ClusterRecord& forced, bool
 
 // Program holds the objects that live in one process.
 struct Host::Program {
-  Program(Context& context, Host& host, runtime::Settings given)
+  Program(Context& context, Host& host, server::Settings given)
       : settings(std::move(given)),
-        log(context.world.observer != nullptr || context.tuning.logs_everything ? runtime::LogLevel::kInfo
-                                                                                : runtime::LogLevel::kError,
+        log(context.world.observer != nullptr || context.tuning.logs_everything ? server::LogLevel::kInfo
+                                                                                : server::LogLevel::kError,
             [this, &context, &host](std::string_view line) {
               if (line.starts_with(R"({"level":"error")")) last_error = MessageOf(line);
               context.Log(host.number(), MessageOf(line));
               if (context.tuning.logs_everything) host.CheckRetention(line);
             }) {}
 
-  const runtime::Settings settings;
+  const server::Settings settings;
   std::string last_error;
-  const runtime::LogLines log;
-  std::optional<runtime::MemberServer> server;  // The server is absent while the restore command runs.
+  const server::LogLines log;
+  std::optional<server::MemberServer> server;  // The server is absent while the restore command runs.
   std::unique_ptr<Guest> guest;
 };
 
@@ -148,7 +148,7 @@ void Host::Shutdown() {
 
 // ---- Access for application code that embeds the member as a library.
 
-const runtime::MemberServer* Host::server() const {
+const server::MemberServer* Host::server() const {
   return program_ != nullptr && program_->server.has_value() ? &*program_->server : nullptr;
 }
 
@@ -189,7 +189,7 @@ void Host::RunServer() {
                                      line_.forces_new_cluster ? " --force-new-cluster" : "",
                                      line_.is_old_release ? " (old release)" : ""));
   if (line_.forces_new_cluster) ++cluster_->forced_starts;
-  runtime::MemberServer::Callbacks callbacks;
+  server::MemberServer::Callbacks callbacks;
   callbacks.started = [this](const absl::Status& status) {
     if (!process_->is_dead()) status.ok() ? OnStarted() : OnFailure(status);
   };
@@ -207,8 +207,8 @@ void Host::OnStarted() {
   process()->CheckStartupSyncs();
   if (restore_.has_failed()) return Fail("FailureAdmitted", "the member starts, although its restore has failed");
   if (context_.tuning.slice_units != 0) store()->work().SetSlice(context_.tuning.slice_units);
-  const runtime::Settings& settings = program_->settings;
-  const runtime::MemberRecord& record = program_->server->daemon()->record();
+  const server::Settings& settings = program_->settings;
+  const server::MemberRecord& record = program_->server->daemon()->record();
   const std::string after = mistakes_.damage().has_value() ? " after " + mistakes_.damage()->description() : "";
   mistakes_.OnStarted();
   if (mistakes_.has_older_log() || expectation_ == Expectation::kRefusal) return;
@@ -298,7 +298,7 @@ void Host::OnReady() {
   CheckSessionsEnded();
   if (cluster_->issued_before.has_value()) CheckRaisedAbove(*cluster_->issued_before);
   if (issued_before_start_.has_value()) CheckRaisedAbove(*issued_before_start_);
-  const runtime::ZooKeeperPort* const port = server()->daemon()->zookeeper();
+  const server::ZooKeeperPort* const port = server()->daemon()->zookeeper();
   if (port == nullptr || state()->leader == kNoNode) return;
   const zookeeper::ReplicaStatus status = port->status();
   const auto is_absent = [&group = server()->daemon()->group()](NodeId member) {
@@ -396,7 +396,7 @@ void Host::Observe() {
 void Host::CheckRetention(std::string_view log_line) {
   if (!log_line.contains(R"("msg":"compacting")") || process_->is_dead() || state() == nullptr) return;
   const int64_t revision = std::stoll(nlohmann::json::parse(log_line).at("revision").get<std::string>());
-  const runtime::Settings& settings = program_->settings;
+  const server::Settings& settings = program_->settings;
   const auto applied = cluster_->applied_micros.lower_bound(revision);
   const int64_t age = applied == cluster_->applied_micros.end() ? 0 : world_.now - applied->second;
   // A member's clock runs up to 5 % fast.

@@ -26,9 +26,9 @@ namespace lockstep::kvsm {
 class Machine;
 }  // namespace lockstep::kvsm
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 class MemberServer;
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 namespace lockstep::sim::member {
 
@@ -83,7 +83,7 @@ class Host final : public Supervisor {
   // ---- Access for application code that embeds the member as a library.
 
   // Returns the server, which need not have started yet, or null if no process runs one.
-  const runtime::MemberServer* server() const;
+  const server::MemberServer* server() const;
   // SetGuest attaches application code (a Guest) to the member's process, and guest returns it, or null if none is
   // attached. Both require that server() is not null.
   void SetGuest(std::unique_ptr<Guest> guest);

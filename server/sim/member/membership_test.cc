@@ -99,7 +99,7 @@ class QuietCluster {
 };
 
 bool HasStoredAddress(const Host& host, uint32_t member) {
-  const runtime::MemberRecord record = runtime::ReadMemberFile(*host.process(), "data").value().value();
+  const server::MemberRecord record = server::ReadMemberFile(*host.process(), "data").value().value();
   return std::ranges::any_of(record.addresses, [member](const auto& entry) { return entry.first.number == member; });
 }
 

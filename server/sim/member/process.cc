@@ -31,7 +31,7 @@ std::string JwtKey() {
   return "-----BEGIN PRIVATE KEY-----\n" + absl::Base64Escape(der) + "\n-----END PRIVATE KEY-----\n";
 }
 
-class SimulatedExecutor final : public runtime::Executor {
+class SimulatedExecutor final : public server::Executor {
  public:
   // `is_working` is true while any work runs.
   SimulatedExecutor(World& world, runtime::Scheduler& scheduler, bool& is_working)
@@ -61,7 +61,7 @@ class SimulatedExecutor final : public runtime::Executor {
   runtime::Timer timer_;
 };
 
-class SimulatedLock final : public runtime::DirectoryLock {
+class SimulatedLock final : public server::DirectoryLock {
  public:
   SimulatedLock(std::set<std::string>& locked, std::string path) : locked_(locked), path_(std::move(path)) {}
   ~SimulatedLock() override { locked_.erase(path_); }
@@ -106,7 +106,7 @@ void Process::DrawStartupFaults(bool rewrites_directory) {
   if (world_.Strikes(Fault::kStatFailure)) stats_until_failure_ = 1 + choices.Below(8);
 }
 
-void Process::MaybeTakePort(const runtime::Settings& settings) {
+void Process::MaybeTakePort(const server::Settings& settings) {
   if (!meets_faults() || !world_.MayStrike(Fault::kCrashAtStartup) || world_.choices.Below(4) != 3) return;
   std::vector<std::string> addresses = {settings.listen_clients.front().address, settings.listen_peers.front().address};
   if (!settings.zookeeper.address.empty()) addresses.push_back(settings.zookeeper.address);
@@ -144,7 +144,7 @@ std::shared_ptr<runtime::MemoryDisk> Process::EndTeardown() {
   return left;
 }
 
-std::unique_ptr<runtime::Executor> Process::MakeExecutor() {
+std::unique_ptr<server::Executor> Process::MakeExecutor() {
   return std::make_unique<SimulatedExecutor>(world_, tasks_, is_in_executor_);
 }
 
@@ -157,7 +157,7 @@ absl::StatusOr<std::unique_ptr<runtime::Files>> Process::OpenDirectory(const std
   return OpenSubdirectory(*disk_, tasks_, *this, path);
 }
 
-absl::StatusOr<std::unique_ptr<runtime::DirectoryLock>> Process::LockDirectory(const std::string& path) {
+absl::StatusOr<std::unique_ptr<server::DirectoryLock>> Process::LockDirectory(const std::string& path) {
   if (absl::Status status = CreateDirectory(path); !status.ok()) return status;
   if (!locked_.insert(path).second) return absl::UnavailableError(path + " is locked already");
   return std::make_unique<SimulatedLock>(locked_, path);
@@ -185,9 +185,9 @@ absl::StatusOr<std::string> Process::ReadFile(const std::string& path) {
   return runtime::ReadWholeFile(files_, path, UINT64_MAX);
 }
 
-absl::StatusOr<runtime::FileInput> Process::OpenInput(const std::string& path) {
+absl::StatusOr<server::FileInput> Process::OpenInput(const std::string& path) {
   if (!disk_->Exists(path)) return absl::NotFoundError(path + ": no such file");
-  return runtime::FileInput::Of(disk_->Content(path));
+  return server::FileInput::Of(disk_->Content(path));
 }
 
 absl::Status Process::WriteFile(const std::string& directory, const std::string& name, std::string_view content) {
@@ -196,8 +196,8 @@ absl::Status Process::WriteFile(const std::string& directory, const std::string&
   return runtime::ReplaceFile(files_, directory, name, content);
 }
 
-runtime::HttpResponse Process::ServeRecordingPage(const std::string& /*directory*/,
-                                                  const runtime::HttpRequest& /*request*/) {
+server::HttpResponse Process::ServeRecordingPage(const std::string& /*directory*/,
+                                                 const server::HttpRequest& /*request*/) {
   return {.status = 404, .body = "the simulator does not serve recordings\n"};
 }
 
@@ -249,25 +249,25 @@ absl::Status Process::RemoveEngine(const std::string& directory) {
   return kvsm::DiskDatabase::Remove(directory, engine_options().environment);
 }
 
-absl::StatusOr<runtime::PeerNetwork> Process::OpenPeerNetwork(const runtime::Settings& /*settings*/,
-                                                              runtime::SeldomLines& /*log*/) {
-  return runtime::PeerNetwork{.network = network().Open()};
+absl::StatusOr<server::PeerNetwork> Process::OpenPeerNetwork(const server::Settings& /*settings*/,
+                                                             server::SeldomLines& /*log*/) {
+  return server::PeerNetwork{.network = network().Open()};
 }
 
-absl::StatusOr<runtime::ClientNetworks> Process::OpenClientNetworks(const runtime::Settings& settings,
-                                                                    runtime::SeldomLines& /*log*/,
-                                                                    runtime::ClientPortEvents /*events*/) {
-  runtime::ClientNetworks networks;
+absl::StatusOr<server::ClientNetworks> Process::OpenClientNetworks(const server::Settings& settings,
+                                                                   server::SeldomLines& /*log*/,
+                                                                   server::ClientPortEvents /*events*/) {
+  server::ClientNetworks networks;
   for (const auto* urls : {&settings.listen_clients, &settings.listen_metrics, &settings.zookeeper.admin_urls}) {
-    for (const runtime::Url& url : *urls) networks.ports[url.address].network = network().Open();
+    for (const server::Url& url : *urls) networks.ports[url.address].network = network().Open();
   }
   if (!settings.zookeeper.address.empty()) networks.zookeeper = network().Open();
   return networks;
 }
 
-absl::StatusOr<std::unique_ptr<runtime::RunningNode>> Process::StartNode(const runtime::Settings& settings,
-                                                                         const runtime::GroupOptions& options,
-                                                                         const runtime::NodeParts& parts) {
+absl::StatusOr<std::unique_ptr<server::RunningNode>> Process::StartNode(const server::Settings& settings,
+                                                                        const runtime::GroupOptions& options,
+                                                                        const server::NodeParts& parts) {
   return StartSimulatedNode(context_, *this, settings, options, parts);
 }
 

@@ -20,7 +20,7 @@ namespace lockstep::sim::member {
 // Returns a log line without its level, its wall-clock time and its braces.
 std::string_view MessageOf(std::string_view line);
 
-class Process final : public SimulatedProcess, public runtime::MemberEnvironment {
+class Process final : public SimulatedProcess, public server::MemberEnvironment {
  public:
   // `context` outlives the process.
   Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk);
@@ -31,7 +31,7 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   void DrawStartupFaults(bool rewrites_directory);
   // Sometimes lets another program listen on one of the addresses of `settings`, until this process ends. That fails a
   // start after it has opened all of its files.
-  void MaybeTakePort(const runtime::Settings& settings);
+  void MaybeTakePort(const server::Settings& settings);
   // Returns true if `why` names the address that MaybeTakePort has taken.
   bool IsTakenPortError(const absl::Status& why) const;
   // Checks the property SyncsBounded. Call it when the member has started.
@@ -57,34 +57,33 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   runtime::Clock& clock() override { return tasks_; }
   runtime::Scheduler& scheduler() override { return tasks_; }
   runtime::Entropy& entropy() override { return *this; }
-  std::unique_ptr<runtime::Executor> MakeExecutor() override;
+  std::unique_ptr<server::Executor> MakeExecutor() override;
   void OnOfflineElection(const runtime::LogIdentity& node) override;
   void OnOfflineCommand(const runtime::LogIdentity& node, const std::shared_ptr<kvsm::Machine>& state,
                         const runtime::Command& command) override;
-  void AddProcessMetrics(runtime::MetricsText& /*metrics*/) const override {}
+  void AddProcessMetrics(server::MetricsText& /*metrics*/) const override {}
   // Throws ProcessExit.
   [[noreturn]] void Exit() override;
   absl::StatusOr<std::unique_ptr<runtime::Files>> OpenDirectory(const std::string& path) override;
-  absl::StatusOr<std::unique_ptr<runtime::DirectoryLock>> LockDirectory(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<server::DirectoryLock>> LockDirectory(const std::string& path) override;
   absl::Status MakePrivate(const std::string& /*path*/) override { return absl::OkStatus(); }
   absl::StatusOr<bool> Exists(const std::string& path) override;
   absl::StatusOr<bool> HasContent(const std::string& path) override;
   absl::Status RemoveTree(const std::string& path) override;
   void RemoveIfEmpty(const std::string& path) override { files_.RemoveDirectory(path).IgnoreError(); }
   absl::StatusOr<std::string> ReadFile(const std::string& path) override;
-  absl::StatusOr<runtime::FileInput> OpenInput(const std::string& path) override;
+  absl::StatusOr<server::FileInput> OpenInput(const std::string& path) override;
   absl::Status WriteFile(const std::string& directory, const std::string& name, std::string_view content) override;
-  runtime::HttpResponse ServeRecordingPage(const std::string& directory, const runtime::HttpRequest& request) override;
+  server::HttpResponse ServeRecordingPage(const std::string& directory, const server::HttpRequest& request) override;
   absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenEngine(kvsm::DiskOptions options) override;
   absl::Status RemoveEngine(const std::string& directory) override;
-  absl::StatusOr<runtime::PeerNetwork> OpenPeerNetwork(const runtime::Settings& settings,
-                                                       runtime::SeldomLines& log) override;
-  absl::StatusOr<runtime::ClientNetworks> OpenClientNetworks(const runtime::Settings& settings,
-                                                             runtime::SeldomLines& log,
-                                                             runtime::ClientPortEvents events) override;
-  absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartNode(const runtime::Settings& settings,
-                                                                  const runtime::GroupOptions& options,
-                                                                  const runtime::NodeParts& parts) override;
+  absl::StatusOr<server::PeerNetwork> OpenPeerNetwork(const server::Settings& settings,
+                                                      server::SeldomLines& log) override;
+  absl::StatusOr<server::ClientNetworks> OpenClientNetworks(const server::Settings& settings, server::SeldomLines& log,
+                                                            server::ClientPortEvents events) override;
+  absl::StatusOr<std::unique_ptr<server::RunningNode>> StartNode(const server::Settings& settings,
+                                                                 const runtime::GroupOptions& options,
+                                                                 const server::NodeParts& parts) override;
 
  private:
   bool IsInRareProcedure(const std::string& /*path*/) const override {

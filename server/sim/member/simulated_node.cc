@@ -103,10 +103,10 @@ class ApplyTap final : public runtime::ForwardingMachine {
   Process& process_;
 };
 
-class SimulatedNode final : public runtime::RunningNode {
+class SimulatedNode final : public server::RunningNode {
  public:
   SimulatedNode(Context& context, Process& process, const runtime::GroupOptions& options,
-                const runtime::NodeParts& parts)
+                const server::NodeParts& parts)
       : checker_(context, process, options, parts.observer),
         machine_(context, process, parts.machine),
         network_(process.network().Open()),
@@ -115,7 +115,7 @@ class SimulatedNode final : public runtime::RunningNode {
     if (is_started_) group_->Flush();
   }
 
-  absl::Status Start(runtime::MemberEnvironment& env, const runtime::GroupOptions& options, uint64_t recording_bytes) {
+  absl::Status Start(server::MemberEnvironment& env, const runtime::GroupOptions& options, uint64_t recording_bytes) {
     auto lock = env.LockDirectory(options.directory);
     if (!lock.ok()) return lock.status();
     lock_ = *std::move(lock);
@@ -145,7 +145,7 @@ class SimulatedNode final : public runtime::RunningNode {
  private:
   MemberChecker checker_;
   ApplyTap machine_;
-  std::unique_ptr<runtime::DirectoryLock> lock_;
+  std::unique_ptr<server::DirectoryLock> lock_;
   std::unique_ptr<runtime::Files> files_;
   std::unique_ptr<runtime::Files> machine_files_;
   std::unique_ptr<runtime::Files> recording_files_;
@@ -170,15 +170,15 @@ runtime::GroupOptions WithLimitsOf(const Scenario& scenario, runtime::GroupOptio
   return options;
 }
 
-absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(Context& context, Process& process,
-                                                                         const runtime::Settings& settings,
-                                                                         const runtime::GroupOptions& options,
-                                                                         const runtime::NodeParts& parts) {
+absl::StatusOr<std::unique_ptr<server::RunningNode>> StartSimulatedNode(Context& context, Process& process,
+                                                                        const server::Settings& settings,
+                                                                        const runtime::GroupOptions& options,
+                                                                        const server::NodeParts& parts) {
   auto node = std::make_unique<SimulatedNode>(context, process, options, parts);
   const absl::Status status =
       node->Start(process, WithLimitsOf(context.world.scenario, options), settings.recording_bytes);
   if (!status.ok()) return status;
-  return std::unique_ptr<runtime::RunningNode>(std::move(node));
+  return std::unique_ptr<server::RunningNode>(std::move(node));
 }
 
 }  // namespace lockstep::sim::member

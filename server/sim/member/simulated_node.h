@@ -15,10 +15,10 @@ namespace lockstep::sim::member {
 runtime::GroupOptions WithLimitsOf(const Scenario& scenario, runtime::GroupOptions options);
 
 // Each Raft step of the node is checked. `context` and `process` outlive it.
-absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(Context& context, Process& process,
-                                                                         const runtime::Settings& settings,
-                                                                         const runtime::GroupOptions& options,
-                                                                         const runtime::NodeParts& parts);
+absl::StatusOr<std::unique_ptr<server::RunningNode>> StartSimulatedNode(Context& context, Process& process,
+                                                                        const server::Settings& settings,
+                                                                        const runtime::GroupOptions& options,
+                                                                        const server::NodeParts& parts);
 
 }  // namespace lockstep::sim::member
 

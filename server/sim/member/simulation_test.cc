@@ -106,15 +106,15 @@ TEST(MemberSimulationTest, FlagsAreRecordedOnAFullDisk) {
   Choices zeros = Choices::Replay({});
   World world(scenario, zeros, nullptr, {});
   Context context(world);
-  for (const auto flag : {&runtime::MemberRecord::has_users, &runtime::MemberRecord::has_log}) {
+  for (const auto flag : {&server::MemberRecord::has_users, &server::MemberRecord::has_log}) {
     Process process(context, 1, std::make_shared<runtime::MemoryDisk>());
-    runtime::MemberRecord record{.cluster_id = 7, .self = {1, 0}, .name = "m1"};
-    ASSERT_TRUE(runtime::WriteMemberFile(process, "data", record).ok());
+    server::MemberRecord record{.cluster_id = 7, .self = {1, 0}, .name = "m1"};
+    ASSERT_TRUE(server::WriteMemberFile(process, "data", record).ok());
     process.FillDiskUntil(1);
     record.*flag = true;
-    ASSERT_TRUE(absl::IsResourceExhausted(runtime::WriteMemberFile(process, "data", record)));
-    EXPECT_TRUE(runtime::MarkFlag(process, "data", flag).ok());
-    EXPECT_TRUE(runtime::ReadMemberFile(process, "data").value() == record);
+    ASSERT_TRUE(absl::IsResourceExhausted(server::WriteMemberFile(process, "data", record)));
+    EXPECT_TRUE(server::MarkFlag(process, "data", flag).ok());
+    EXPECT_TRUE(server::ReadMemberFile(process, "data").value() == record);
   }
 }
 
@@ -124,23 +124,23 @@ TEST(MemberSimulationTest, AnOlderMemberFileDoesNotHideUsers) {
   World world(scenario, zeros, nullptr, {});
   Context context(world);
   Process process(context, 1, std::make_shared<runtime::MemoryDisk>());
-  const runtime::MemberRecord older{.cluster_id = 7, .self = {1, 0}, .name = "m1"};
-  runtime::MemberRecord newer = older;
+  const server::MemberRecord older{.cluster_id = 7, .self = {1, 0}, .name = "m1"};
+  server::MemberRecord newer = older;
   newer.has_users = true;
-  ASSERT_TRUE(runtime::MarkFlag(process, "data", &runtime::MemberRecord::has_users).ok());
-  ASSERT_TRUE(runtime::WriteMemberFile(process, "data", older).ok());
-  EXPECT_TRUE(runtime::ReadMemberFile(process, "data").value() == newer);
+  ASSERT_TRUE(server::MarkFlag(process, "data", &server::MemberRecord::has_users).ok());
+  ASSERT_TRUE(server::WriteMemberFile(process, "data", older).ok());
+  EXPECT_TRUE(server::ReadMemberFile(process, "data").value() == newer);
 }
 
 TEST(MemberSimulationTest, AnotherMembersDirectoryIsRecognizedByASecondPeerUrl) {
-  runtime::Settings settings{.name = "m1"};
+  server::Settings settings{.name = "m1"};
   settings.listen_peers = {{.address = "1:1"}};
   settings.peer_urls = settings.initial_cluster["m1"] = {"http://1:1"};
   settings.names_peer_urls = true;
-  runtime::MemberRecord record{.self = {2, 0}, .name = "m2", .addresses = {{{1, 0}, "1:10"}, {{2, 0}, "2:1"}}};
-  ASSERT_TRUE(runtime::CheckOwnDirectory(settings, record).ok());
+  server::MemberRecord record{.self = {2, 0}, .name = "m2", .addresses = {{{1, 0}, "1:10"}, {{2, 0}, "2:1"}}};
+  ASSERT_TRUE(server::CheckOwnDirectory(settings, record).ok());
   record.other_addresses[{1, 0}] = {"1:1"};
-  EXPECT_TRUE(absl::IsFailedPrecondition(runtime::CheckOwnDirectory(settings, record)));
+  EXPECT_TRUE(absl::IsFailedPrecondition(server::CheckOwnDirectory(settings, record)));
 }
 
 // In rare runs of this scenario, a former leader completes one slow write, and its disk then stalls again.

@@ -9,7 +9,7 @@
 namespace lockstep::sim {
 namespace {
 
-CallOutcome OutcomeOf(const runtime::RpcStatus& status, std::string response) {
+CallOutcome OutcomeOf(const server::RpcStatus& status, std::string response) {
   using kvsm::Error;
   CallOutcome outcome;
   if (status.ok()) {
@@ -163,7 +163,7 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
   const uint32_t client = is_guest ? kGuestsFrom + number : number;
   const uint64_t id = ++last_calling_;
   judge_.Reached(servers_[server - 1].leads() ? ServiceGoal::kAskedLeader : ServiceGoal::kAskedFollower);
-  const auto end = [this, id, method, server, begun = world_.now](const runtime::RpcStatus& status) {
+  const auto end = [this, id, method, server, begun = world_.now](const server::RpcStatus& status) {
     auto calling = calling_.extract(id);
     if (calling.empty()) return;
     // Other calls may wait for other clients, and any other error is the store's answer.

@@ -226,7 +226,7 @@ void GeneratedClients::UseStream(uint32_t number, bool may_be_guest) {
   calls_.Open(number, OperationKind::kRead, method);
   const uint32_t client = may_be_guest && world_.choices.Below(2) == 1 ? kGuestsFrom + number : number;
   const uint32_t server = calls_.ChooseServer();
-  const uint64_t call = connections_.Begin(client, server, method, false, {nullptr, [](const runtime::RpcStatus&) {}});
+  const uint64_t call = connections_.Begin(client, server, method, false, {nullptr, [](const server::RpcStatus&) {}});
   calls_.MaybeReadSlowly(number, call);
   ContinueStream(number, call, is_watch, 1 + world_.choices.Below(8));
   calls_.Close(number, Answer::kOk, server);

@@ -89,7 +89,7 @@ void LeaseClients::OpenKeeper(uint32_t number, Kept& kept) {
     connections_.Cancel(keeper->call);
     leases_[number].erase(lease);
   };
-  const auto ended = [find](const runtime::RpcStatus&) {
+  const auto ended = [find](const server::RpcStatus&) {
     if (Kept* const keeper = find()) keeper->call = 0;
   };
   kept.call = connections_.Begin(number, kept.server, "/etcdserverpb.Lease/LeaseKeepAlive", false, {told, ended});

@@ -177,7 +177,7 @@ void LineClients::Observe(uint32_t number) {
   const uint32_t server = calls_.ChooseServer();
   const uint32_t client = world_.choices.Below(4) == 3 ? kGuestsFrom + number : number;
   call = connections_.Begin(client, server, "/v3electionpb.Election/Observe", false,
-                            {nullptr, [](const runtime::RpcStatus&) {}});
+                            {nullptr, [](const server::RpcStatus&) {}});
   calls_.MaybeReadSlowly(number, call);
   connections_.Write(call, request.SerializeAsString());
   calls_.Close(number, Answer::kOk, server);

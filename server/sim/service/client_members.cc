@@ -38,7 +38,7 @@ bool MemberClients::KeepQuorum(ServerSet members) const {
   std::set<NodeId> always, ever;
   if (judge_.ledger().founded()) {
     for (const auto& [id, member] : judge_.ledger().members()) {
-      if (!member.islearner()) always.insert(runtime::NodeOf(id));
+      if (!member.islearner()) always.insert(server::NodeOf(id));
     }
   } else {
     for (uint32_t n = 1; n <= world_.scenario.founders; ++n) always.insert({n, 0});
@@ -65,8 +65,8 @@ bool MemberClients::KeepQuorum(ServerSet members) const {
   for (const Plan& plan : plans_) {
     if (!MayCome(plan)) continue;
     if (plan.action == ChangeMember::ADD) ever.insert({++next, 0});
-    if (plan.action == ChangeMember::PROMOTE) ever.insert(runtime::NodeOf(plan.member.id()));
-    if (plan.action == ChangeMember::REMOVE) always.erase(runtime::NodeOf(plan.member.id()));
+    if (plan.action == ChangeMember::PROMOTE) ever.insert(server::NodeOf(plan.member.id()));
+    if (plan.action == ChangeMember::REMOVE) always.erase(server::NodeOf(plan.member.id()));
   }
   const auto lives = [&](NodeId id) {
     if (id.number < 1 || id.number > servers_.size() || !Has(members, id.number)) return false;
@@ -134,7 +134,7 @@ std::string MemberClients::Waits() const {
   if (leader == nullptr) return "no leader";
   Configuration wanted;
   for (const auto& [id, member] : judge_.ledger().members()) {
-    (member.islearner() ? wanted.learners : wanted.voters).insert(runtime::NodeOf(id));
+    (member.islearner() ? wanted.learners : wanted.voters).insert(server::NodeOf(id));
   }
   const Configuration& now = leader->state().configuration();
   if (now == wanted) return "";
@@ -249,7 +249,7 @@ void MemberClients::AddMember(uint32_t number) {
 void MemberClients::RemoveMember(uint32_t number) {
   const Ledger::Table& members = judge_.ledger().members();
   auto at = std::find_if(members.begin(), members.end(), [this](const auto& entry) {
-    return servers_[kvsm::NumberOf(entry.first) - 1].id() != runtime::NodeOf(entry.first);
+    return servers_[kvsm::NumberOf(entry.first) - 1].id() != server::NodeOf(entry.first);
   });
   if (at == members.end())
     at = std::next(members.begin(), static_cast<std::ptrdiff_t>(world_.choices.Below(members.size())));

@@ -20,8 +20,8 @@ constexpr std::array<const char*, 2> kPasswords = {"first", "second"};
 // Hashing a password is slow, so all runs share the hashes.
 const std::string& HashOfPassword(size_t password) {
   static const std::array<std::string, kPasswords.size()> hashes = {
-      runtime::HashPassword(kPasswords[0], runtime::kBcryptCostMin, {1, 2}),
-      runtime::HashPassword(kPasswords[1], runtime::kBcryptCostMin, {3, 4})};
+      server::HashPassword(kPasswords[0], server::kBcryptCostMin, {1, 2}),
+      server::HashPassword(kPasswords[1], server::kBcryptCostMin, {3, 4})};
   return hashes[password];
 }
 
@@ -225,7 +225,7 @@ void UserClients::WatchAsGuest(uint32_t number) {
   if (call != 0 && choices.Below(4) == 0) connections_.Cancel(std::exchange(call, 0));
   if (call == 0) {
     const auto told = [this, number](const std::string& message) { TakeFromGuestsWatch(number, message); };
-    const auto ended = [this, number](const runtime::RpcStatus&) { watches_[number] = 0; };
+    const auto ended = [this, number](const server::RpcStatus&) { watches_[number] = 0; };
     call = connections_.Begin(kGuestsFrom + number, server, "/etcdserverpb.Watch/Watch", false, {told, ended},
                               logins_[number].token);
   }

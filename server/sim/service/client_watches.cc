@@ -113,7 +113,7 @@ void WatchClients::OpenStream(Stream& stream) {
   const bool elsewhere = stream.last_server != 0 && stream.last_server != stream.server;
   const uint32_t number = stream.client;
   const auto told = [this, number](const std::string& message) { TakeFromStream(streams_[number], message); };
-  const auto ended = [this, number](const runtime::RpcStatus&) {
+  const auto ended = [this, number](const server::RpcStatus&) {
     streams_[number].call = 0;
     calls_.Later(number, calls_.ThinkTime(), [this, number] {
       Stream& again = streams_[number];

@@ -56,7 +56,7 @@ class Connections {
   // ---- The clients' end.
   struct Hooks {
     std::function<void(const std::string& message)> message;
-    std::function<void(const runtime::RpcStatus&)> end;  // Once, and last.
+    std::function<void(const server::RpcStatus&)> end;  // Once, and last.
   };
   uint64_t Begin(uint32_t client, uint32_t server, std::string method, bool wants_leader, Hooks hooks,
                  std::string token = {});

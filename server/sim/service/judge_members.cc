@@ -66,7 +66,7 @@ void Judge::MemberChanged(const Asked& asked, Action action, const etcdserverpb:
 
 // The configuration has followed when the answer is given. What was removed never comes back.
 void Judge::CheckInUse(Action action, uint64_t id, const Configuration& in_use) {
-  const NodeId node = runtime::NodeOf(id);
+  const NodeId node = server::NodeOf(id);
   const auto now = ledger_.members().find(id);
   const bool there = now != ledger_.members().end();
   // A second voter is needed itself: its client is told before, so that it is started at all.
@@ -116,7 +116,7 @@ void Judge::MemberRefused(const Asked& asked, Action action, uint64_t member, Er
       may_be = false;  // Its URL is like no other.
   }
   if (!may_be) {
-    Fail("MembersProp", absl::StrCat("a change of member ", ToString(runtime::NodeOf(member)), " was answered '",
+    Fail("MembersProp", absl::StrCat("a change of member ", ToString(server::NodeOf(member)), " was answered '",
                                      std::string(kvsm::InfoOf(error).text), "', and it never was so"));
   }
   if (own_.contains(asked.request)) Refused(asked);

@@ -38,8 +38,8 @@ bool Agrees(std::string_view whole, std::string_view reply) {
 }  // namespace
 
 std::string_view Ledger::RequestOf(const kvsm::Command& command) {
-  const bool is_tagged = command.kind != CommandKind::kZnodes && runtime::CommandTag::Of(command.body).has_value();
-  return command.body.substr(0, command.body.size() - (is_tagged ? runtime::CommandTag::kBytes : 0));
+  const bool is_tagged = command.kind != CommandKind::kZnodes && server::CommandTag::Of(command.body).has_value();
+  return command.body.substr(0, command.body.size() - (is_tagged ? server::CommandTag::kBytes : 0));
 }
 
 void Ledger::Expect(const etcdserverpb::TxnRequest& request) {

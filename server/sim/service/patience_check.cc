@@ -42,7 +42,7 @@ void PatienceCheck::Tick(const State& state) {
 }
 
 std::string PatienceCheck::FindEarlyEnd(std::string_view method, int64_t begun_micros,
-                                        const runtime::RpcStatus& status) const {
+                                        const server::RpcStatus& status) const {
   if (status.text == kvsm::InfoOf(kvsm::Error::kNoLeader).text && cut_off_micros_ < begun_micros) {
     return "fails for lack of a leader, although the member has had one within three election timeouts";
   }

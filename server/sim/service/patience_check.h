@@ -27,7 +27,7 @@ class PatienceCheck {
 
   // Returns what is wrong if a call of `method` that began at `begun_micros` has ended with `status`, or an empty
   // string.
-  std::string FindEarlyEnd(std::string_view method, int64_t begun_micros, const runtime::RpcStatus& status) const;
+  std::string FindEarlyEnd(std::string_view method, int64_t begun_micros, const server::RpcStatus& status) const;
   // Returns true if a watch that has been open for `ticks` should have been sent away by now.
   bool IsDismissalOverdue(int64_t ticks) const;
 

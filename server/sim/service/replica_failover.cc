@@ -16,7 +16,7 @@ void ServiceReplica::NoteApplied(const runtime::Command& command) {
   }
 }
 
-void ServiceReplica::CheckOutcomeKnown(const Open& open, const runtime::RpcStatus& status) {
+void ServiceReplica::CheckOutcomeKnown(const Open& open, const server::RpcStatus& status) {
   using kvsm::Error;
   if (status.text.ends_with("use another member")) Exercise(world_, "call sent away");
   if (status.ok() || host_.ended() || open.doubts != CountDoubts()) return;

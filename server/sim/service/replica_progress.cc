@@ -43,7 +43,7 @@ void ServiceReplica::CheckProgress() {
   const bool starves = may_starve_ && world_.faults_on && world_.choices.Below(2) == 1;
   scheduler_->SetTurnMicros(starves ? interval >> world_.choices.Between(4, 10) : 0);
   if (!world_.checks.liveness || host_.ended() || !scheduler_->is_idle() || machine_.state()->is_applying()) return;
-  const runtime::ServiceFigures figures = services_.figures();
+  const server::ServiceFigures figures = services_.figures();
   const bool awaits_cluster = !services_.is_open() || figures.proposals_open != 0 || figures.reads_waiting != 0;
   patience_.Tick(state());
   for (auto& [name, open] : calls_) CheckCall(open, awaits_cluster);
@@ -52,7 +52,7 @@ void ServiceReplica::CheckProgress() {
 }
 
 std::string ServiceReplica::DescribeHeld() const {
-  const runtime::ServiceFigures figures = services_.figures();
+  const server::ServiceFigures figures = services_.figures();
   const runtime::MemoryBudget& memory = *services_.memory();
   std::string held;
   const auto add = [&held](const char* name, size_t count) {

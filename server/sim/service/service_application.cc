@@ -32,7 +32,7 @@ class ServiceApplication final : public Application {
                                             on_disk ? open_storage_(*host.disk) : memory_, histories_[host.node]);
   }
   std::unique_ptr<runtime::StateMachine> OpenStoredState(const ServerDisk& disk) override {
-    return open_storage_ == nullptr ? nullptr : std::make_unique<runtime::KvMachine>(open_storage_(disk));
+    return open_storage_ == nullptr ? nullptr : std::make_unique<server::KvMachine>(open_storage_(disk));
   }
   bool ComparesStateAt(Index index) const override { return open_storage_ != nullptr && IsSampled(index); }
   Workload* MakeWorkload(Servers& servers) override {

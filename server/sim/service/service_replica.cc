@@ -17,8 +17,8 @@ constexpr int kUnderWayMax = 2;
 // A disk takes about so long to give back a key.
 constexpr int64_t kReadMicros = 100;
 
-runtime::ServiceOptions OptionsOf(const Scenario& scenario, const Habits& habits, const ReplicaHost& host) {
-  runtime::ServiceOptions options;
+server::ServiceOptions OptionsOf(const Scenario& scenario, const Habits& habits, const ReplicaHost& host) {
+  server::ServiceOptions options;
   const NodeId self = host.node;
   options.prefetch = [&scheduler = host.scheduler](const std::function<void()>& work, std::function<void()> done) {
     work();
@@ -77,7 +77,7 @@ ServiceReplica::ServiceReplica(World& world, const Habits& habits, Connections& 
   services_.Register(methods_);
   if (world.observer == nullptr || !world.observer->wants_answers()) return;
   response_recorder_ =
-      std::make_unique<runtime::ResponseRecorder>(host.clock, "", [this](const traces::proto::Told& told) {
+      std::make_unique<server::ResponseRecorder>(host.clock, "", [this](const traces::proto::Told& told) {
         if (!host_.ended()) world_.observer->OnAnswer(host_.node, told);
       });
   methods_ = response_recorder_->Watch(methods_);
@@ -85,8 +85,8 @@ ServiceReplica::ServiceReplica(World& world, const Habits& habits, Connections& 
 
 ServiceReplica::~ServiceReplica() = default;
 
-runtime::ServiceOptions ServiceReplica::MakeOptions(const Habits& habits) {
-  runtime::ServiceOptions options = OptionsOf(world_.scenario, habits, host_);
+server::ServiceOptions ServiceReplica::MakeOptions(const Habits& habits) {
+  server::ServiceOptions options = OptionsOf(world_.scenario, habits, host_);
   options.cluster_version_max = version_;
   options.had_users = history_.has_users;
   options.observer = this;
@@ -163,7 +163,7 @@ uint64_t ServiceReplica::Executed(const runtime::Command& command, std::string_v
   NoteApplied(command);
   patience_.OnExecuted();
   // A tag repeats the lower half of the number that its member has drawn at its start.
-  const std::optional<runtime::CommandTag> tag = runtime::CommandTag::Of(command.bytes);
+  const std::optional<server::CommandTag> tag = server::CommandTag::Of(command.bytes);
   const bool has_forwarded = tag.has_value() && static_cast<uint32_t>(tag->origin ^ start_) == 0;
   if (!has_proposed_ && !has_forwarded) judge_.OnUnawaited(host_.node, command, reply);
   return 0;
@@ -284,12 +284,12 @@ void ServiceReplica::Handle(const Packet& packet) {
     return;
   }
   if (packet.kind == Packet::Kind::kBegin) {
-    runtime::RpcMetadata metadata;
+    server::RpcMetadata metadata;
     metadata.has_leader = packet.wants_leader;
     metadata.token = packet.token;
     if (packet.token.empty()) metadata.peer_name = packet.is_guest ? "guest" : "root";
     Open& open = calls_[name];
-    open.call = runtime::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
+    open.call = server::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
     open.method = packet.text;
     open.begun_micros = world_.now;
     open.doubts = CountDoubts();
@@ -301,7 +301,7 @@ void ServiceReplica::Handle(const Packet& packet) {
   }
   const auto at = calls_.find(name);
   if (at == calls_.end()) return;
-  const std::shared_ptr<runtime::MemoryRpc> call = at->second.call;
+  const std::shared_ptr<server::MemoryRpc> call = at->second.call;
   if (packet.kind == Packet::Kind::kCancel) {
     calls_.erase(at);
     call->SetNotify(nullptr);
@@ -342,7 +342,7 @@ void ServiceReplica::Flush() {
   if (driver_ != nullptr) patience_.Observe(world_.now, state(), machine_.pauses());
   if (driver_ != nullptr) entries_.Observe(world_.now, state());
   history_.auth = std::max(history_.auth, AuthPosition());
-  const runtime::ServiceFigures figures = services_.figures();
+  const server::ServiceFigures figures = services_.figures();
   if (std::exchange(proposals_failed_, figures.proposals_failed) != figures.proposals_failed) judge_.OnProposalFailed();
   if (!has_passed_check_ && figures.state_checks_passed > 0) {
     has_passed_check_ = true;
@@ -372,7 +372,7 @@ void ServiceReplica::Pump(CallName name, Open& open) {
     open.audit->OnResponse(*message);
     connections_.Say(name.first, packet);
   }
-  const std::optional<runtime::RpcStatus> status = open.call->status();
+  const std::optional<server::RpcStatus> status = open.call->status();
   if (!status.has_value()) return;
   if (status->ok()) open.audit->OnSuccess();
   if (const std::string wrong = patience_.FindEarlyEnd(open.method, open.begun_micros, *status); !wrong.empty()) {

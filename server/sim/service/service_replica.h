@@ -47,8 +47,8 @@ struct MemberHistory {
 
 class ServiceReplica final : public Replica,
                              private runtime::Consensus,
-                             private runtime::SideChannel,
-                             private runtime::ServiceObserver {
+                             private server::SideChannel,
+                             private server::ServiceObserver {
  public:
   // Without a storage it keeps its keys in memory.
   ServiceReplica(World& world, const Habits& habits, Connections& connections, Judge& judge, const ReplicaHost& host,
@@ -79,7 +79,7 @@ class ServiceReplica final : public Replica,
     int64_t latency_micros = 0;  // This is the longest that entries have taken meanwhile.
   };
   struct Open {
-    std::shared_ptr<runtime::MemoryRpc> call;
+    std::shared_ptr<server::MemoryRpc> call;
     int under_way = 0;  // Messages said and not taken.
     std::string method;
     std::unique_ptr<CallAudit> audit;
@@ -98,7 +98,7 @@ class ServiceReplica final : public Replica,
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, runtime::AnswerDone done) override;
   const State& state() const override { return driver_->state(); }
   runtime::Headway headway() const override { return driver_->headway(); }
-  // runtime::SideChannel
+  // server::SideChannel
   void Send(NodeId peer, std::string bytes) override;
   std::optional<uint32_t> VersionOf(NodeId peer) const override;
   uint64_t CountLosses(NodeId peer) const override { return peers_ != nullptr ? peers_->link(peer).losses : 0; }
@@ -106,12 +106,12 @@ class ServiceReplica final : public Replica,
   void FilterMessages(const std::function<bool(const runtime::Envelope&)>& may_send) override {
     if (peers_ != nullptr) peers_->FilterMessages(may_send);
   }
-  // runtime::ServiceObserver
+  // server::ServiceObserver
   void OnStatesDiffer(const std::string& description) override;
   void OnHasUsers() override;
   void OnUnsupportedCommand(const absl::Status& why) override;
 
-  runtime::ServiceOptions MakeOptions(const Habits& habits);
+  server::ServiceOptions MakeOptions(const Habits& habits);
   void CheckVersion(const runtime::Command& command);
   void CheckProposedVersion(std::string_view command);
   std::pair<uint64_t, bool> AuthPosition() const;
@@ -126,7 +126,7 @@ class ServiceReplica final : public Replica,
   // These check that a failover fails no call whose outcome this member can know (replica_failover.cc).
   uint64_t CountDoubts() const { return machine_.restores() + unknown_proposals_; }
   void NoteApplied(const runtime::Command& command);
-  void CheckOutcomeKnown(const Open& open, const runtime::RpcStatus& status);
+  void CheckOutcomeKnown(const Open& open, const server::RpcStatus& status);
   // Runs once per election timeout (replica_progress.cc).
   void CheckProgress();
   void CheckCall(Open& open, bool awaits_cluster);
@@ -146,10 +146,10 @@ class ServiceReplica final : public Replica,
   bool has_passed_check_ = false;
   uint64_t proposals_failed_ = 0;
   runtime::MemoryEntropy entropy_;  // It is not the run's, whose draws may repeat in a replay, because tokens must not.
-  runtime::KvMachine machine_;
-  runtime::Services services_;
-  std::unique_ptr<runtime::ResponseRecorder> response_recorder_;  // Null: nobody wants to know what clients are told.
-  runtime::RpcMethods methods_;
+  server::KvMachine machine_;
+  server::Services services_;
+  std::unique_ptr<server::ResponseRecorder> response_recorder_;  // Null: nobody wants to know what clients are told.
+  server::RpcMethods methods_;
   runtime::Driver* driver_ = nullptr;
   runtime::Peers* peers_ = nullptr;
   // Turns take no time, so a packet arrives between the turns of a command only if it waits for that command.

@@ -13,7 +13,7 @@
 
 namespace lockstep::zookeeper::files {
 
-using runtime::FileInput;
+using server::FileInput;
 
 // A field or transaction of more bytes than this is treated as damage. ZooKeeper's own limit, jute.maxbuffer, is 1 MiB
 // by default.

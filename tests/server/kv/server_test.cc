@@ -107,7 +107,7 @@ TEST(ServerTest, FencingTokensGrowAcrossRestoresOrTheLogWarns) {
     const int64_t saved = Must(server->client().Put("key", "value")).revision;
     Must(server->client().Backup(backup));
     std::string log;
-    const auto restore = [&](const runtime::RestoreOptions& how) {
+    const auto restore = [&](const server::RestoreOptions& how) {
       ServerOptions options = QuietOptions();
       options.storage_engine = engine;
       ServerOptions logging = options;
@@ -201,7 +201,7 @@ TEST(ServerTest, ServesEtcdctlWithAuthenticationAndMetrics) {
   options.metrics_url = FreeUrls(1).front();
   options.credentials = {"root", "secret"};
   options.enable_auth = true;
-  options.configure = [](runtime::Settings& settings) { settings.bcrypt_cost = 4; };
+  options.configure = [](server::Settings& settings) { settings.bcrypt_cost = 4; };
   for (int start = 0; start < 2; ++start) {
     const auto server = Must(Server::Start(options));
     ASSERT_EQ(server->WaitUntilReady(), absl::OkStatus());

@@ -2,26 +2,26 @@
 
 #include <utility>
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 namespace {
 
 // The driver's, of a machine that outlives it.
-class Borrowed final : public StateMachine {
+class Borrowed final : public runtime::StateMachine {
  public:
-  explicit Borrowed(StateMachine& machine) : machine_(machine) {}
-  void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
+  explicit Borrowed(runtime::StateMachine& machine) : machine_(machine) {}
+  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     machine_.Apply(commands, replies);
   }
-  size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override {
+  size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     return machine_.ApplySome(commands, replies);
   }
   absl::StatusOr<std::string> Lookup(std::string_view query) override { return machine_.Lookup(query); }
-  std::unique_ptr<SnapshotSource> Freeze() override { return machine_.Freeze(); }
-  absl::Status Restore(SnapshotSource& source) override { return machine_.Restore(source); }
+  std::unique_ptr<runtime::SnapshotSource> Freeze() override { return machine_.Freeze(); }
+  absl::Status Restore(runtime::SnapshotSource& source) override { return machine_.Restore(source); }
   void OnRestored() override { machine_.OnRestored(); }
 
  private:
-  StateMachine& machine_;
+  runtime::StateMachine& machine_;
 };
 
 }  // namespace
@@ -34,7 +34,7 @@ void ServiceCluster::Start(uint32_t number) {
   node->services =
       std::make_unique<Services>(service_clock != nullptr ? *service_clock : clock(), clock(), *node->machine, mine);
   node->services->Register(node->methods);
-  cluster_.make_machine = [&node](Files&) { return std::make_unique<Borrowed>(*node->machine); };
+  cluster_.make_machine = [&node](runtime::Files&) { return std::make_unique<Borrowed>(*node->machine); };
   cluster_.observers[number] = node.get();
   const absl::Status started = cluster_.Start(number);
   LOCKSTEP_CHECK(started.ok());
@@ -72,4 +72,4 @@ void ServiceCluster::Deliver(uint32_t source, uint32_t dest, std::string bytes) 
   });
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server

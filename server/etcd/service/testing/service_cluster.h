@@ -19,7 +19,7 @@
 #include "server/rpc/rpc.h"
 #include "server/store/kv_machine.h"
 
-namespace lockstep::runtime {
+namespace lockstep::server {
 
 class ServiceCluster {
  public:
@@ -41,8 +41,8 @@ class ServiceCluster {
   // Ends its process.
   void Stop(uint32_t number);
 
-  MemoryCluster& cluster() { return cluster_; }
-  MemoryClock& clock() { return cluster_.clock(); }
+  runtime::MemoryCluster& cluster() { return cluster_; }
+  runtime::MemoryClock& clock() { return cluster_.clock(); }
   Services& services(uint32_t number) { return *nodes_.at(number)->services; }
   const kvsm::Machine& keys(uint32_t number) { return *nodes_.at(number)->machine->state(); }
   // Returns the state for a test to corrupt.
@@ -58,8 +58,8 @@ class ServiceCluster {
   // A call ends with its node.
   std::shared_ptr<MemoryRpc> Begin(uint32_t number, std::string_view method, RpcMetadata metadata = {});
   // Runs until the call ends, at most so long; how it ended.
-  template <typename Response, typename Request>
-  RpcStatus Call(uint32_t number, std::string_view method, const Request& request, Response* response,
+  template <typename Response, typename runtime::Request>
+  RpcStatus Call(uint32_t number, std::string_view method, const runtime::Request& request, Response* response,
                  int64_t limit_micros = 20'000'000) {
     const std::shared_ptr<MemoryRpc> call = Begin(number, method, metadata);
     call->Write(request.SerializeAsString());
@@ -95,10 +95,10 @@ class ServiceCluster {
   // If this is set, it makes the engines of the nodes that start from now on.
   std::shared_ptr<kvsm::Storage> storage;
   // If this is set, the services that start from now on read this clock. It must outlive them.
-  Clock* service_clock = nullptr;
+  runtime::Clock* service_clock = nullptr;
 
  private:
-  struct Node final : DriverObserver, SideChannel {
+  struct Node final : runtime::DriverObserver, SideChannel {
     Node(ServiceCluster& owner, uint32_t its_number) : cluster(owner), number(its_number) {}
     void OnRoleChanged(const effect::RoleChanged&) override { services->OnRoleChanged(); }
     void Send(NodeId peer, std::string bytes) override { cluster.Deliver(number, peer.number, std::move(bytes)); }
@@ -118,13 +118,13 @@ class ServiceCluster {
 
   void Deliver(uint32_t source, uint32_t dest, std::string bytes);
 
-  MemoryEntropy entropy_{7};
-  MemoryCluster cluster_;
+  runtime::MemoryEntropy entropy_{7};
+  runtime::MemoryCluster cluster_;
   const uint32_t founders_;
   std::map<uint32_t, std::unique_ptr<Node>> nodes_;
   uint64_t starts_ = 0;
 };
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::server
 
 #endif  // LOCKSTEP_SERVER_ETCD_SERVICE_TESTING_SERVICE_CLUSTER_H_

@@ -26,7 +26,7 @@ void DenseLoad::Call(const Host& host) {
   ++open_[host.number()];
   int64_t& acknowledged = acknowledged_[host.cluster()->number];
   const auto end = [this, server = host.number(), begun = context_.world.now](const char* call,
-                                                                              const runtime::RpcStatus& status) {
+                                                                              const server::RpcStatus& status) {
     --open_[server];
     CheckCall(context_.world, server, begun, call, NeedsLogin(status) ? "" : status.text);
   };

@@ -24,9 +24,9 @@ constexpr int kIdleSessions = 6;
 // The members of most runs are given a shorter timeout, which costs fewer steps.
 void TryDefaultTimeout(Trial& trial) {
   if (!trial.HasSpareVoter()) return trial.Skip();
-  trial.Configure([](runtime::Settings& settings) {
-    settings.election_timeout_micros = runtime::Settings().election_timeout_micros;
-    settings.heartbeat_micros = runtime::Settings().heartbeat_micros;
+  trial.Configure([](server::Settings& settings) {
+    settings.election_timeout_micros = server::Settings().election_timeout_micros;
+    settings.heartbeat_micros = server::Settings().heartbeat_micros;
   });
   World& world = trial.context.world;
   Host& leader = trial.AwaitLeader();
@@ -94,7 +94,7 @@ void TryTransferToLaggard(Trial& trial) {
   };
   put();
   etcdserverpb::MoveLeaderRequest request;
-  request.set_targetid(runtime::MemberOf(target.node_id()));
+  request.set_targetid(server::MemberOf(target.node_id()));
   const Stream move(trial.computer, leader, {.method = "/etcdserverpb.Maintenance/MoveLeader", .token = token},
                     request);
   trial.Sleep(timeout / 8);
@@ -106,14 +106,14 @@ void TryTransferToLaggard(Trial& trial) {
 void TryCallsDuringStop(Trial& trial) {
   if (!trial.HasSpareVoter()) return trial.Skip();
   Host& host = trial.AnyMember();
-  runtime::Http2Client client(trial.computer.tasks(), trial.computer.tasks(), trial.computer.network(),
-                              ClientAddress(host.number(), *host.cluster()));
+  server::Http2Client client(trial.computer.tasks(), trial.computer.tasks(), trial.computer.network(),
+                             ClientAddress(host.number(), *host.cluster()));
   client.SetToken(trial.LogIn());
   // The first call opens the connection.
   for (const bool stops : {false, true}) {
-    std::optional<runtime::RpcStatus> status;
+    std::optional<server::RpcStatus> status;
     client.Call(kPut.grpc_name, TrialPut(0, 1).SerializeAsString(), trial.context.world.scenario.request_timeout_micros,
-                [&status](const runtime::RpcStatus& ended, const std::string& /*message*/) { status = ended; });
+                [&status](const server::RpcStatus& ended, const std::string& /*message*/) { status = ended; });
     if (stops && !trial.context.world.failed()) host.Shutdown();
     trial.RunUntil([&status] { return status.has_value(); });
     if (!status.has_value()) return;

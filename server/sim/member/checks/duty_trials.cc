@@ -23,7 +23,7 @@ constexpr int64_t kSecondMicros = 1'000'000;
 void TryAutoCompaction(Trial& trial) {
   constexpr int kKeptRevisions = 5;
   const bool by_time = trial.context.world.choices.Below(2) == 0;
-  trial.Configure([=](runtime::Settings& settings) {
+  trial.Configure([=](server::Settings& settings) {
     settings.compaction_micros = by_time ? kSecondMicros : 0;
     settings.compaction_revisions = by_time ? 0 : kKeptRevisions;
     settings.compaction_check_micros = kSecondMicros;
@@ -44,7 +44,7 @@ void TryAutoCompaction(Trial& trial) {
 void TryCompactionNearQuota(Trial& trial) {
   constexpr int64_t kValueBytes = 20'000;
   const int64_t half = trial.AnyMember().store()->bytes() + 5 * kValueBytes;
-  trial.Configure([=](runtime::Settings& settings) {
+  trial.Configure([=](server::Settings& settings) {
     settings.quota_bytes = 2 * half;
     settings.compaction_micros = 0;
     settings.compaction_revisions = 1'000'000;
@@ -130,7 +130,7 @@ void EnableAuth(Trial& trial) {
 // A JSON web token has the same lifetime.
 void TryTokenExpiry(Trial& trial) {
   constexpr int64_t kTokenSeconds = 3;
-  trial.Configure([](runtime::Settings& settings) { settings.auth_token_ttl_seconds = kTokenSeconds; });
+  trial.Configure([](server::Settings& settings) { settings.auth_token_ttl_seconds = kTokenSeconds; });
   EnableAuth(trial);
   etcdserverpb::AuthenticateRequest login;
   login.set_name(kRoot);
@@ -153,7 +153,7 @@ void TryTokenExpiry(Trial& trial) {
 }
 
 void TrySilentClient(Trial& trial) {
-  trial.Configure([](runtime::Settings& settings) {
+  trial.Configure([](server::Settings& settings) {
     settings.keepalive_interval_micros = kSecondMicros;
     settings.keepalive_timeout_micros = kSecondMicros;
   });
@@ -173,7 +173,7 @@ void TrySilentClient(Trial& trial) {
 void TryDivergence(Trial& trial) {
   if (!trial.HasSpareVoter()) return trial.Skip();
   Host& host = trial.AnyMember();
-  const uint64_t id = runtime::MemberOf(host.node_id());
+  const uint64_t id = server::MemberOf(host.node_id());
   trial.context.clients_raise_alarms = true;
   host.process()->tasks().RunAfter(0, [&host] {
     kvsm::CommandKind kind = kvsm::CommandKind::kPut;

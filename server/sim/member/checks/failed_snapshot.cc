@@ -28,7 +28,7 @@ class SnapshotTrial {
     process_ = host_.process()->id();
     applied_ = host_.state()->applied_index;
     const Term term = host_.state()->current_term;
-    Defragment([this, done, term](const runtime::RpcStatus& status) {
+    Defragment([this, done, term](const server::RpcStatus& status) {
       // A leader may keep its log for a follower, and a snapshot that is arriving replaces the log anyway.
       const bool may_skip = !LacksSnapshot() || host_.state()->role == Role::kLeader ||
                             host_.state()->current_term != term || host_.state()->incoming.has_value();
@@ -48,7 +48,7 @@ class SnapshotTrial {
   void ExpectRecovery(const Done& done) {
     if (!host_.is_ready()) return done(false);
     host_.process()->FailWritesTo("");
-    Defragment([this, done](const runtime::RpcStatus& status) {
+    Defragment([this, done](const server::RpcStatus& status) {
       if (!status.ok()) return done(false);
       Get("/readyz/disk", [done](int page) { done(page == 200); });
     });
@@ -60,11 +60,10 @@ class SnapshotTrial {
   bool HasNoNewSnapshot() const { return IsSameProcess() && host_.state()->snapshot.last_included.index == snapshot_; }
   void Fail(std::string evidence) { context_.world.Fail("FailureAdmitted", {host_.number(), 0}, std::move(evidence)); }
 
-  void Defragment(const std::function<void(const runtime::RpcStatus&)>& done) {
+  void Defragment(const std::function<void(const server::RpcStatus&)>& done) {
     snapshot_ = host_.state()->snapshot.last_included.index;
-    api_.Call<etcdserverpb::DefragmentResponse>(
-        host_, kRoot, kDefragment, etcdserverpb::DefragmentRequest(),
-        [done](const runtime::RpcStatus& status, const auto&) { done(status); });
+    api_.Call<etcdserverpb::DefragmentResponse>(host_, kRoot, kDefragment, etcdserverpb::DefragmentRequest(),
+                                                [done](const server::RpcStatus& status, const auto&) { done(status); });
   }
 
   void Get(std::string target, const std::function<void(int)>& done) {

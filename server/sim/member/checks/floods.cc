@@ -38,7 +38,7 @@ Floods::Floods(Context& context, const Host& host)
 void Floods::Plan(Procedure& recovery) {
   recovery.Retry("the flooding client logs in", [this](const Procedure::Done& done) {
     api_.Call<etcdserverpb::PutResponse>(host_, kWriter, kPut, SmallPut(),
-                                         [done](const runtime::RpcStatus& status, const auto&) { done(status.ok()); });
+                                         [done](const server::RpcStatus& status, const auto&) { done(status.ok()); });
   });
   recovery.Do([this] {
     Choices& choices = context_.world.choices;
@@ -85,13 +85,13 @@ void Floods::SendLastingFlood(int64_t rounds) {
   if (rounds == 0) return EndPatientCall({});
   timer_.Set(kRoundMicros, [this, rounds] { SendLastingFlood(rounds - 1); });
   const std::string put = SmallPut().SerializeAsString();
-  for (runtime::Http2Client& connection : connections_) {
+  for (server::Http2Client& connection : connections_) {
     for (int i = 0; i < 4; ++i)
       connection.Call(kPut.grpc_name, put, 16 * kRoundMicros, [](const auto&, const auto&) {});
     if (rounds % 16 != 0) continue;
     ++open_;
     connection.Call(kPut.grpc_name, put, kPatienceMicros,
-                    [this](const runtime::RpcStatus& status, const auto&) { EndPatientCall(status); });
+                    [this](const server::RpcStatus& status, const auto&) { EndPatientCall(status); });
   }
   if (rounds % 8 == 0) SendPatiently<etcdserverpb::PutResponse>(kPut, SmallPut());
   if (host_.is_listening() && host_.server()->daemon()->client_servers().limited_connections() > 0) {
@@ -104,7 +104,7 @@ void Floods::SendPatiently(Method method, const google::protobuf::Message& reque
   method.patience_micros = kPatienceMicros;
   ++open_;
   api_.Call<Response>(host_, kWriter, method, request,
-                      [this, acknowledged = acknowledged_](const runtime::RpcStatus& status, const auto& responses) {
+                      [this, acknowledged = acknowledged_](const server::RpcStatus& status, const auto& responses) {
                         if constexpr (std::is_same_v<Response, etcdserverpb::RangeResponse>) {
                           if (status.ok()) CheckFreshRead(context_.world, host_, acknowledged, responses.front());
                         } else if constexpr (std::is_same_v<Response, etcdserverpb::PutResponse>) {
@@ -121,7 +121,7 @@ void Floods::ReadBack(int64_t revision) {
   SendPatiently<etcdserverpb::RangeResponse>(kRange, range);
 }
 
-void Floods::EndPatientCall(const runtime::RpcStatus& status) {
+void Floods::EndPatientCall(const server::RpcStatus& status) {
   --open_;
   if (Take(context_.world, Excuse::kRestartInFlood, context_.processes_started != processes_ || !host_.is_listening()))
     return;

@@ -32,14 +32,14 @@ class Floods {
   void SendPatiently(Method method, const google::protobuf::Message& request);
   // Reads the key in the midst of the flood, now that its write of `revision` has been acknowledged.
   void ReadBack(int64_t revision);
-  void EndPatientCall(const runtime::RpcStatus& status);
+  void EndPatientCall(const server::RpcStatus& status);
   void CheckMemory();
 
   Context& context_;
   const Host& host_;
   ClientComputer computer_;
   Api api_;
-  std::list<runtime::Http2Client> connections_;
+  std::list<server::Http2Client> connections_;
   uint64_t processes_ = 0;  // This many processes had started when the flood began.
   int64_t open_ = 0;
   int64_t acknowledged_ = 0;

@@ -14,7 +14,7 @@
 namespace lockstep::sim::member {
 
 std::string FindClientResource(const Host& host) {
-  const runtime::Daemon& daemon = *host.server()->daemon();
+  const server::Daemon& daemon = *host.server()->daemon();
   std::vector<std::string> gauges = {
       "etcd_server_proposals_pending",       "lockstep_reads_waiting",  "lockstep_client_connections",
       "lockstep_client_connections_limited", "lockstep_calls_waiting",  "lockstep_calls_admitted",

@@ -72,7 +72,7 @@ std::set<znodes::SessionId> LateSessions::FindConnected() {
 std::set<LateSessions::Witness> LateSessions::FindWitnesses() {
   std::set<Witness> witnesses;
   for (const Host* host : RunningMembers(context_, fleet_)) {
-    const runtime::Daemon& daemon = *host->server()->daemon();
+    const server::Daemon& daemon = *host->server()->daemon();
     if (daemon.settings().zookeeper.is_enabled()) witnesses.emplace(host->process()->id(), daemon.machine().restores());
   }
   return witnesses;

@@ -27,7 +27,7 @@ constexpr size_t kTrialValueBytes = 8'000;
 void TryRequestLimits(Trial& trial) {
   const auto bytes = static_cast<size_t>(trial.context.world.choices.Between(2'000, 40'000));
   const auto operations = static_cast<int>(trial.context.world.choices.Between(1, 8));
-  trial.Configure([=](runtime::Settings& settings) {
+  trial.Configure([=](server::Settings& settings) {
     settings.request_bytes_max = bytes;
     settings.transaction_operations_max = operations;
   });
@@ -45,7 +45,7 @@ void TryRequestLimits(Trial& trial) {
 void TryResponseLimit(Trial& trial) {
   constexpr uint64_t kMemoryBytes = 1500 << 10;
   const bool limits_memory = trial.context.world.choices.Below(2) == 0;
-  trial.Configure([=](runtime::Settings& settings) {
+  trial.Configure([=](server::Settings& settings) {
     settings.memory_bytes = limits_memory ? kMemoryBytes : 0;
     settings.response_bytes_max = limits_memory ? kMemoryBytes : 10 * kTrialValueBytes;
     settings.request_bytes_max = 2 * kTrialValueBytes;
@@ -71,7 +71,7 @@ void TryQuota(Trial& trial) {
   const int64_t used = trial.AnyMember().store()->bytes();
   const int64_t quota = 2 * used + (kFittingPuts + 1) * int64_t{kTrialValueBytes};
   const bool is_managed = trial.context.world.choices.Below(2) == 0;
-  trial.Configure([=](runtime::Settings& settings) {
+  trial.Configure([=](server::Settings& settings) {
     settings.quota_bytes = quota;
     settings.manages_quota = is_managed;
   });
@@ -113,7 +113,7 @@ void TryQuota(Trial& trial) {
 // Roles count eight times their size, but their first MiB is free.
 void TryResidentQuota(Trial& trial) {
   constexpr size_t kNameBytes = 20'000;
-  trial.Configure([](runtime::Settings& settings) {
+  trial.Configure([](server::Settings& settings) {
     settings.resident_quota_bytes = 300'000;
     settings.manages_quota = false;
   });
@@ -130,7 +130,7 @@ void TryResidentQuota(Trial& trial) {
 
 // As in etcd, a lease lasts for at least 3/2 of an election timeout that the operator has chosen.
 void TryShortestLease(Trial& trial) {
-  trial.Configure([](runtime::Settings& settings) { settings.names_election_timeout = true; });
+  trial.Configure([](server::Settings& settings) { settings.names_election_timeout = true; });
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_ttl(1);
   const int64_t expected = (trial.context.world.scenario.election_timeout_micros * 3 / 2 + 999'999) / 1'000'000;
@@ -141,7 +141,7 @@ void TryShortestLease(Trial& trial) {
 // A watch is charged 550 bytes and its key twice, and one stream may take four fifths of the limit.
 void TryWatchLimit(Trial& trial) {
   constexpr int kWatchesInLimit = 40;
-  trial.Configure([](runtime::Settings& settings) { settings.watch_bytes_max = uint64_t{kWatchesInLimit} * 550; });
+  trial.Configure([](server::Settings& settings) { settings.watch_bytes_max = uint64_t{kWatchesInLimit} * 550; });
   const Host& host = trial.AnyMember();
   etcdserverpb::WatchRequest request;
   request.mutable_create_request()->set_key("trial");
@@ -162,13 +162,13 @@ void TryWatchLimit(Trial& trial) {
 
 void TryConnectionLimit(Trial& trial) {
   const int64_t limit = trial.context.world.choices.Between(3, 8);
-  trial.Configure([=](runtime::Settings& settings) { settings.client_connections_max = limit; });
+  trial.Configure([=](server::Settings& settings) { settings.client_connections_max = limit; });
   // The trial's earlier connections fall idle, so they must make room first, although they answer pings.
   trial.Sleep(2'000'000);
   const Host& host = trial.AnyMember();
   std::list<Stream> streams;
   for (int64_t count = 1; count <= limit + 2; ++count) {
-    streams.emplace_back(trial.computer, host, runtime::RpcRequest{.method = kWatchMethod},
+    streams.emplace_back(trial.computer, host, server::RpcRequest{.method = kWatchMethod},
                          etcdserverpb::WatchRequest());
     trial.Sleep(trial.context.pace_micros() / 4);
     const auto open = std::ranges::count_if(streams, [](const Stream& stream) { return !stream.status().has_value(); });
@@ -200,7 +200,7 @@ void TryZooKeeperAddressLimit(Trial& trial) {
   const Host& host = trial.AnyMember();
   if (!HasZooKeeperPort(trial.context, host.number(), host.command_line())) return trial.Skip();
   const int64_t limit = trial.context.world.choices.Between(1, 4);
-  trial.Configure([=](runtime::Settings& settings) { settings.zookeeper.options.connections_per_address_max = limit; });
+  trial.Configure([=](server::Settings& settings) { settings.zookeeper.options.connections_per_address_max = limit; });
   // The second round gets the places that the first has returned.
   for (int round = 0; round < 2; ++round) {
     trial.Sleep(trial.context.pace_micros());
@@ -215,7 +215,7 @@ void TryZooKeeperAddressLimit(Trial& trial) {
 
 void TryWithoutGateway(Trial& trial) {
   trial.api.UseOnlyGrpc();
-  trial.Configure([](runtime::Settings& settings) { settings.has_gateway = false; });
+  trial.Configure([](server::Settings& settings) { settings.has_gateway = false; });
   const int status = trial.Fetch({.target = kRange.json_path, .body = R"({"key":"YQ=="})"}).status;
   trial.Require(status == 404, absl::StrCat("Range in JSON should get status 404, but gets ", status));
 }

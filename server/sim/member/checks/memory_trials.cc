@@ -20,7 +20,7 @@ constexpr uint64_t kPoolBytes = 3 << 20;
 // A member notices a changed limit, or a stalled client, within this time.
 constexpr int64_t kNoticeMicros = 3'000'000;
 
-void UsePool(uint64_t bytes, runtime::Settings& settings) {
+void UsePool(uint64_t bytes, server::Settings& settings) {
   settings.memory_bytes = bytes;
   settings.client_buffer_bytes_max = settings.watch_bytes_max = settings.response_bytes_max = 100 * kPoolBytes;
   settings.cache_bytes = kPoolBytes / 32;
@@ -41,7 +41,7 @@ void TryResizedPool(Trial& trial) {
   // An idle client takes less than 48 KiB, so these take at most two thirds of the pool.
   constexpr size_t kClients = kPoolBytes / 3 * 2 / (48 << 10);
   const auto bytes = std::make_shared<uint64_t>(kPoolBytes);
-  trial.Configure([bytes](runtime::Settings& settings) {
+  trial.Configure([bytes](server::Settings& settings) {
     UsePool(kPoolBytes, settings);
     settings.read_memory_bytes = [bytes] { return *bytes; };
   });
@@ -51,7 +51,7 @@ void TryResizedPool(Trial& trial) {
     const std::string token = trial.LogIn();
     std::list<Stream> watches;
     while (watches.size() < kClients) {
-      watches.emplace_back(trial.computer, host, runtime::RpcRequest{.method = kWatchMethod, .token = token},
+      watches.emplace_back(trial.computer, host, server::RpcRequest{.method = kWatchMethod, .token = token},
                            WatchOfTrialKeys());
     }
     trial.Sleep(trial.context.pace_micros());
@@ -73,14 +73,14 @@ void TryResizedPool(Trial& trial) {
 // A proxy puts all of its clients on one connection.
 void TrySharedConnection(Trial& trial) {
   constexpr size_t kValueBytes = 60'000;
-  trial.Configure([](runtime::Settings& settings) { UsePool(kPoolBytes, settings); });
+  trial.Configure([](server::Settings& settings) { UsePool(kPoolBytes, settings); });
   trial.Expect<PutResponse>(kPut, TrialPut(0, kValueBytes));
   etcdserverpb::TxnRequest list;
   while (list.success().size() * kValueBytes < kPoolBytes / 5)
     list.add_success()->mutable_request_range()->set_key(TrialPut(0, 0).key());
   const Host& host = trial.AnyMember();
-  runtime::Http2Client proxy(trial.computer.tasks(), trial.computer.tasks(), trial.computer.network(),
-                             ClientAddress(host.number(), *host.cluster()));
+  server::Http2Client proxy(trial.computer.tasks(), trial.computer.tasks(), trial.computer.network(),
+                            ClientAddress(host.number(), *host.cluster()));
   proxy.SetStreamWindow(64 << 10);
   const auto serve = [&](const Method& method, const google::protobuf::Message& message, int64_t micros) {
     const Stream call(proxy, {.method = method.grpc_name, .token = trial.LogIn()}, message);
@@ -94,7 +94,7 @@ void TrySharedConnection(Trial& trial) {
   for (const size_t count : {2, 8}) {
     const std::string token = trial.LogIn();
     while (stalled.size() < count)
-      stalled.emplace_back(proxy, runtime::RpcRequest{.method = kTxn.grpc_name, .token = token}, list).Pause();
+      stalled.emplace_back(proxy, server::RpcRequest{.method = kTxn.grpc_name, .token = token}, list).Pause();
     trial.Sleep(kNoticeMicros / 3);
     // One step of a list can use up all of so small a pool.
     serve(kPut, TrialPut(1, 1), count == 2 ? trial.context.pace_micros() : kNoticeMicros);
@@ -119,7 +119,7 @@ void TryUnequalMembers(Trial& trial) {
   const auto has_keys_in_memory = [](const Host* host) { return !host->command_line().uses_disk_engine; };
   if (!is_minority && !std::ranges::all_of(members, has_keys_in_memory)) return trial.Skip();
   constexpr int64_t kSmallQuota = kPoolBytes / 6;
-  trial.Configure([small_names](runtime::Settings& settings) {
+  trial.Configure([small_names](server::Settings& settings) {
     UsePool(std::ranges::contains(small_names, settings.name) ? 3 * kSmallQuota : 4 * kPoolBytes, settings);
     settings.resident_quota_bytes = static_cast<int64_t>(settings.memory_bytes / 3);
     if (!settings.keeps_on_disk) settings.quota_bytes = settings.resident_quota_bytes;

@@ -73,7 +73,7 @@ void StandingCalls::Open(const Host& host) {
   post.notified_micros = world_.now;
   const auto open = [&](const char* method, const google::protobuf::Message& first) -> Stream& {
     return post.streams
-        .try_emplace(method, computer_, host, runtime::RpcRequest{.method = method, .has_leader = true}, first)
+        .try_emplace(method, computer_, host, server::RpcRequest{.method = method, .has_leader = true}, first)
         .first->second;
   };
   etcdserverpb::WatchRequest watch;
@@ -159,7 +159,7 @@ void StandingCalls::CheckLatecomers(const Host& host, Post& post) {
   etcdserverpb::WatchRequest watch;
   watch.mutable_create_request()->set_key("idle");
   post.latecomers.try_emplace(world_.now, computer_, host,
-                              runtime::RpcRequest{.method = kWatchMethod, .has_leader = true}, watch);
+                              server::RpcRequest{.method = kWatchMethod, .has_leader = true}, watch);
 }
 
 void StandingCalls::CheckHealth(const Host& host) {

@@ -48,7 +48,7 @@ void SteadyLoad::SendBurst(const Host& host, int puts, const LoadComparison::Don
   etcdserverpb::PutRequest put;
   put.set_key(absl::StrCat(kRegistersBegin, "load"));
   put.set_value("0");
-  const auto end = [done, server = host.number()](const runtime::RpcStatus& status, const auto&) {
+  const auto end = [done, server = host.number()](const server::RpcStatus& status, const auto&) {
     // A token lasts for only a few seconds, and authentication may just have been enabled. Such a refusal is an answer
     // like any other.
     const bool is_answered =

@@ -18,7 +18,7 @@ etcdserverpb::PutRequest TrialPut(int key, size_t bytes) {
   return put;
 }
 
-void Trial::Configure(std::function<void(runtime::Settings&)> change) {
+void Trial::Configure(std::function<void(server::Settings&)> change) {
   context.change_settings = std::move(change);
   Restart(fleet.Serving());
 }
@@ -83,21 +83,21 @@ void Trial::SilenceIdleSessions() {
   if (!context.world.failed()) zookeeper.SilenceIdleClients();
 }
 
-runtime::RpcStatus Trial::Ask(const Method& method, const google::protobuf::Message& request,
-                              google::protobuf::Message& response) {
+server::RpcStatus Trial::Ask(const Method& method, const google::protobuf::Message& request,
+                             google::protobuf::Message& response) {
   constexpr int kAttemptsMax = 8;
   // No callback runs once the run has failed.
-  std::optional<runtime::RpcStatus> status;
+  std::optional<server::RpcStatus> status;
   for (int attempt = 0; attempt < kAttemptsMax && !context.world.failed(); ++attempt) {
     status.reset();
     api.Start(
         AnyMember(), kRoot, method, {&request}, [&response]() -> google::protobuf::Message& { return response; },
-        [&status](const runtime::RpcStatus& ended) { status = ended; });
+        [&status](const server::RpcStatus& ended) { status = ended; });
     RunUntil([&status] { return status.has_value(); });
     if (!status.has_value() || !NeedsLogin(*status)) break;
     Sleep(context.pace_micros() / 2);
   }
-  return status.value_or(runtime::RpcStatus{runtime::RpcCode::kAborted, "the run has failed"});
+  return status.value_or(server::RpcStatus{runtime::RpcCode::kAborted, "the run has failed"});
 }
 
 std::string Trial::LogIn() {
@@ -110,8 +110,8 @@ std::string Trial::LogIn() {
   return response.token();
 }
 
-void Trial::CheckStatus(const Method& method, const google::protobuf::Message& request,
-                        const runtime::RpcStatus& status, kvsm::Error error) {
+void Trial::CheckStatus(const Method& method, const google::protobuf::Message& request, const server::RpcStatus& status,
+                        kvsm::Error error) {
   constexpr size_t kShownBytes = 100;
   const std::string expected(kvsm::InfoOf(error).text);
   if (expected.empty() ? status.ok() : status.text.starts_with(expected)) return;

@@ -23,7 +23,7 @@ class Trial {
       : context(run), fleet(hosts), computer(own), api(calls), zookeeper(sessions) {}
 
   // Restarts all members with the settings that `change` makes.
-  void Configure(std::function<void(runtime::Settings&)> change);
+  void Configure(std::function<void(server::Settings&)> change);
   // Removes all history and the keys of earlier trials, and restores the settings.
   void Reset();
   // Stops one member or all of them, and waits until they serve again.
@@ -44,8 +44,8 @@ class Trial {
   void SilenceIdleSessions();
 
   // Calls any member as root until the answer is definite. `response` gets the first message.
-  runtime::RpcStatus Ask(const Method& method, const google::protobuf::Message& request,
-                         google::protobuf::Message& response);
+  server::RpcStatus Ask(const Method& method, const google::protobuf::Message& request,
+                        google::protobuf::Message& response);
   // Does the same, and requires that the call ends with `error`.
   template <typename Response>
   Response Expect(const Method& method, const google::protobuf::Message& request,
@@ -78,7 +78,7 @@ class Trial {
 
  private:
   void Restart(const std::vector<Host*>& hosts);
-  void CheckStatus(const Method& method, const google::protobuf::Message& request, const runtime::RpcStatus& status,
+  void CheckStatus(const Method& method, const google::protobuf::Message& request, const server::RpcStatus& status,
                    kvsm::Error error);
 };
 

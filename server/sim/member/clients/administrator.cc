@@ -50,7 +50,7 @@ void Administrator::CompareHashes() {
   for (const Host* host : fleet_.Members()) {
     api_.Call<pb::HashKVResponse>(
         *host, kRoot, {"/etcdserverpb.Maintenance/HashKV", "/v3/maintenance/hashkv"}, request,
-        [this, host, &cluster](const runtime::RpcStatus& status, const auto& responses) {
+        [this, host, &cluster](const server::RpcStatus& status, const auto& responses) {
           if (!status.ok()) return;
           const pb::HashKVResponse& response = responses.front();
           const auto [known, is_new] = hashes_.try_emplace(
@@ -72,7 +72,7 @@ void Administrator::Compact(const Host& host) {
 void Administrator::Maintain(const Host& host) {
   Choices& choices = context_.world.choices;
   const Host* const other = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.was_ready(); });
-  const uint64_t other_id = other == nullptr ? 0 : runtime::MemberOf(other->node_id());
+  const uint64_t other_id = other == nullptr ? 0 : server::MemberOf(other->node_id());
   switch (choices.Below(4)) {
     case 0:
       return Send<pb::AlarmResponse>(host, kAlarm, pb::AlarmRequest());
@@ -113,7 +113,7 @@ void Administrator::GrantLease(const Host& host) {
   grant.set_ttl(context_.Pick<int64_t>({1, 60}));
   api_.Call<pb::LeaseGrantResponse>(
       host, kRoot, kLeaseGrant, grant,
-      [this, &host, generation = host.generation()](const runtime::RpcStatus& status, const auto& responses) {
+      [this, &host, generation = host.generation()](const server::RpcStatus& status, const auto& responses) {
         if (!status.ok()) return;
         const int64_t id = responses.front().id();
         if (!lease_ids_.insert(id).second) {

@@ -14,7 +14,7 @@ namespace lockstep::sim::member {
 namespace {
 
 using runtime::RpcCode;
-using runtime::RpcStatus;
+using server::RpcStatus;
 
 constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", "/v3/auth/authenticate"};
 constexpr int64_t kStreamTimeoutMicros = 2'000'000;
@@ -62,7 +62,7 @@ struct Api::Channel {
   Channel(TaskList& tasks, runtime::Network& network, const std::string& address)
       : client(tasks, tasks, network, address) {}
 
-  runtime::Http2Client client;
+  server::Http2Client client;
 };
 
 struct Api::OpenFetch {
@@ -164,7 +164,7 @@ void Api::CallOnOwnConnection(const Host& host, const std::string& user, const M
   if (is_grpc) {
     call.headers["content-type"] = "application/grpc";
     call.keeps_sending = method.kind == Method::Kind::kOpenStream && choices.Below(2) != 0;
-    for (const auto* request : requests) runtime::AppendGrpcMessage(request->SerializeAsString(), call.body);
+    for (const auto* request : requests) server::AppendGrpcMessage(request->SerializeAsString(), call.body);
   } else {
     google::protobuf::util::JsonPrintOptions options;
     options.preserve_proto_field_names = choices.Below(2) != 0;

@@ -55,21 +55,21 @@ inline constexpr const char* kWriter = "writer";
 inline constexpr const char* kGuest = "guest";
 
 // Returns true if `status` is the given error of etcd's API.
-bool Is(const runtime::RpcStatus& status, kvsm::Error error);
+bool Is(const server::RpcStatus& status, kvsm::Error error);
 // Returns true if a call with this status has certainly had no effect.
-bool HadNoEffect(const runtime::RpcStatus& status);
+bool HadNoEffect(const server::RpcStatus& status);
 // Returns true if the call has lacked a valid token. Api then logs in for later calls.
-bool NeedsLogin(const runtime::RpcStatus& status);
+bool NeedsLogin(const server::RpcStatus& status);
 
 class Api {
  public:
   // If the status is OK, `responses` has one element for a unary method. For a failed stream, it holds the responses
   // that arrived before the failure.
   template <typename Response>
-  using Done = std::function<void(const runtime::RpcStatus& status, const std::vector<Response>& responses)>;
+  using Done = std::function<void(const server::RpcStatus& status, const std::vector<Response>& responses)>;
   using Requests = std::vector<const google::protobuf::Message*>;
   using AddResponse = std::function<google::protobuf::Message&()>;
-  using Finish = std::function<void(const runtime::RpcStatus&)>;
+  using Finish = std::function<void(const server::RpcStatus&)>;
 
   // The arguments outlive this object.
   Api(Context& context, ClientComputer& computer);
@@ -83,7 +83,7 @@ class Api {
     Start(
         host, user, method, {&request},
         [responses]() -> google::protobuf::Message& { return responses->emplace_back(); },
-        [responses, done = std::move(done)](const runtime::RpcStatus& status) { done(status, *responses); });
+        [responses, done = std::move(done)](const server::RpcStatus& status) { done(status, *responses); });
   }
   // Does the same for any type of response, and for a stream of several requests.
   void Start(const Host& host, const std::string& user, const Method& method, const Requests& requests,

@@ -11,7 +11,7 @@ namespace lockstep::sim::member {
 namespace {
 
 using kvsm::Error;
-using runtime::RpcStatus;
+using server::RpcStatus;
 
 constexpr Method kRevokePermission{"/etcdserverpb.Auth/RoleRevokePermission", "/v3/auth/role/revoke"};
 constexpr Method kAuthEnable{"/etcdserverpb.Auth/AuthEnable", "/v3/auth/enable"};

@@ -24,7 +24,7 @@ constexpr size_t kUploadBytes = 30'000;
 
 std::string GrpcFrame(const std::string& message) {
   std::string frame;
-  runtime::AppendGrpcMessage(message, frame);
+  server::AppendGrpcMessage(message, frame);
   return frame;
 }
 

@@ -14,13 +14,13 @@
 
 namespace lockstep::sim::member {
 
-class BrittleClient final : public runtime::Http2Client {
+class BrittleClient final : public server::Http2Client {
  public:
   // The references outlive this object.
   BrittleClient(World& world, TaskList& tasks, runtime::Network& network, std::string address)
       : Http2Client(tasks, tasks, network, std::move(address)), world_(world) {}
 
-  std::unique_ptr<runtime::OpenRpc> Open(const runtime::RpcRequest& request, runtime::RpcHandler& handler) override {
+  std::unique_ptr<server::OpenRpc> Open(const server::RpcRequest& request, server::RpcHandler& handler) override {
     if (request.is_last || world_.scenario.fault_ppm[Fault::kLoss] == 0) return Http2Client::Open(request, handler);
     auto stream = std::make_unique<BrittleStream>(world_, handler);
     stream->rpc = Http2Client::Open(request, *stream);
@@ -28,10 +28,10 @@ class BrittleClient final : public runtime::Http2Client {
   }
 
  private:
-  struct BrittleStream final : runtime::OpenRpc, runtime::RpcHandler {
+  struct BrittleStream final : server::OpenRpc, server::RpcHandler {
     static constexpr uint32_t kBreakPpm = 125'000;
 
-    BrittleStream(World& run, runtime::RpcHandler& receiver) : world(run), handler(receiver) {}
+    BrittleStream(World& run, server::RpcHandler& receiver) : world(run), handler(receiver) {}
 
     void Send(std::string_view message) override { rpc->Send(message); }
     void SetPaused(bool paused) override { rpc->SetPaused(paused); }
@@ -43,13 +43,13 @@ class BrittleClient final : public runtime::Http2Client {
       world.Inject(Fault::kLoss, FaultPhase::kOnce, kNoNode);
       OnEnded({runtime::RpcCode::kUnavailable, "the stream has been reset"});
     }
-    void OnEnded(const runtime::RpcStatus& status) override {
+    void OnEnded(const server::RpcStatus& status) override {
       if (!std::exchange(has_ended, true)) handler.OnEnded(status);
     }
 
     World& world;
-    runtime::RpcHandler& handler;
-    std::unique_ptr<runtime::OpenRpc> rpc;
+    server::RpcHandler& handler;
+    std::unique_ptr<server::OpenRpc> rpc;
     bool has_ended = false;
   };
 

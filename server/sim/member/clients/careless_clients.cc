@@ -89,7 +89,7 @@ void CarelessClients::Send(const Host& host) {
   }
 
   const std::string grpc_name = absl::StrCat("/", runtime::WireName(drawn.service()->full_name()), "/", drawn.name());
-  const std::string_view path = runtime::GatewayPathOf(runtime::WireName(drawn.full_name()));
+  const std::string_view path = server::GatewayPathOf(runtime::WireName(drawn.full_name()));
   const std::string json_path = "/v3" + std::string(path);
   Method method{grpc_name.c_str(), path.empty() ? nullptr : json_path.c_str()};
   if (drawn.server_streaming()) {
@@ -108,7 +108,7 @@ void CarelessClients::Send(const Host& host) {
   const auto add_response = [call]() -> google::protobuf::Message& {
     return *call->responses.emplace_back(NewMessage(*call->method.output_type()));
   };
-  api_.Start(host, call->user, method, requests, add_response, [this, call](const runtime::RpcStatus& status) {
+  api_.Start(host, call->user, method, requests, add_response, [this, call](const server::RpcStatus& status) {
     --open_calls_;
     context_.Log(call->host.number(), absl::StrCat(call->method.name(), " ends: ", status.ok() ? "OK" : status.text));
     if (call->host.generation() != call->generation) return;
@@ -118,7 +118,7 @@ void CarelessClients::Send(const Host& host) {
   });
 }
 
-void CarelessClients::Check(const Call& call, const runtime::RpcStatus& status) {
+void CarelessClients::Check(const Call& call, const server::RpcStatus& status) {
   if (call.must_be_answered && status.code == runtime::RpcCode::kDeadlineExceeded) {
     Fail("OutcomeKnown", call, "without faults, it gets no response");
   }
@@ -175,7 +175,7 @@ void CarelessClients::RepeatRange(const std::shared_ptr<Call>& call) {
   auto first = dynamic_cast<const etcdserverpb::RangeResponse&>(*call->responses.front());
   if (request.revision() <= 0) request.set_revision(first.header().revision());
   first.clear_header();
-  const auto compare = [this, call, first](const runtime::RpcStatus& status, const auto& responses) {
+  const auto compare = [this, call, first](const server::RpcStatus& status, const auto& responses) {
     if (!status.ok()) return;
     etcdserverpb::RangeResponse second = responses.front();
     second.clear_header();

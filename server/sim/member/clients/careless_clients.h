@@ -41,7 +41,7 @@ class CarelessClients {
 
   void SendBursts(int count);
   void Send(const Host& host);
-  void Check(const Call& call, const runtime::RpcStatus& status);
+  void Check(const Call& call, const server::RpcStatus& status);
   void CheckPart(const Call& call, const google::protobuf::Message& part);
   void CheckPair(const Call& call, const mvccpb::KeyValue& pair);
   void RepeatRange(const std::shared_ptr<Call>& call);

@@ -40,7 +40,7 @@ class Http1Exchange : public HttpExchange {
   void Receive(std::string_view& input) override {
     if (const absl::Status status = parser_->Parse(input); !status.ok()) return RejectResponse(status.ToString());
     if (!parser_->has_head()) return;
-    runtime::Http1Message& message = parser_->message();
+    server::Http1Message& message = parser_->message();
     if (message.status == 100) {
       parser_ = MakeParser();
       return Write(std::exchange(withheld_body_, {}));
@@ -55,13 +55,13 @@ class Http1Exchange : public HttpExchange {
   static std::string Chunk(const std::string& bytes) {
     return absl::StrCat(absl::Hex(bytes.size()), "\r\n", bytes, "\r\n");
   }
-  static std::unique_ptr<runtime::Http1Parser> MakeParser() {
-    return runtime::Http1Parser::ForResponse({.head_bytes_max = 16 << 10, .body_bytes_max = 16 << 20});
+  static std::unique_ptr<server::Http1Parser> MakeParser() {
+    return server::Http1Parser::ForResponse({.head_bytes_max = 16 << 10, .body_bytes_max = 16 << 20});
   }
 
   const uint64_t variant_;
   std::string withheld_body_;  // This body is sent after "100 Continue" arrives.
-  std::unique_ptr<runtime::Http1Parser> parser_ = MakeParser();
+  std::unique_ptr<server::Http1Parser> parser_ = MakeParser();
 };
 
 // WebSocketExchange implements the framing of RFC 6455 itself, and shares no code with the server.

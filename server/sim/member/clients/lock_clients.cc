@@ -98,7 +98,7 @@ void LockClients::Acquire(Client& client, const Host& host) {
   Choices& choices = context_.world.choices;
   const int64_t patience_max = (1'000'000 + 8 * context_.world.scenario.round_micros()) >> choices.Below(10);
   const int64_t patience = patience_max - choices.Between(0, patience_max / 2);
-  const auto done = [this, &client](const runtime::RpcStatus& status, const auto& /*responses*/) {
+  const auto done = [this, &client](const server::RpcStatus& status, const auto& /*responses*/) {
     if (status.ok()) OnAcquired(client);
     if (!status.ok()) context_.Log(0, absl::StrCat("lease ", client.lease, " does not get the lock: ", status.text));
     if (status.code != runtime::RpcCode::kDeadlineExceeded) return ActAfter(client, kLockPauseMicros);
@@ -131,7 +131,7 @@ void LockClients::OnAcquired(Client& client) {
 void LockClients::Observe(Client& client, const Host& host) {
   v3electionpb::LeaderRequest request;
   request.set_name(LockNameOf(*client.cluster));
-  const auto done = [this, &client](const runtime::RpcStatus& status, const auto& responses) {
+  const auto done = [this, &client](const server::RpcStatus& status, const auto& responses) {
     const int64_t reported = status.ok() ? responses.front().kv().lease() : 0;
     if (status.ok() && reported != client.lease) {
       context_.world.Fail("LeaderTruthful", kNoNode,
@@ -165,7 +165,7 @@ void LockClients::CheckDeposed(const Client& former) {
   method.may_be_invalid = true;  // There may be no leader.
   for (const Host* host : fleet_.Members()) {
     if (!host->is_listening() || host->cluster() != former.cluster) continue;
-    const auto check = [this, host, lease = former.lease](const runtime::RpcStatus& status, const auto& responses) {
+    const auto check = [this, host, lease = former.lease](const server::RpcStatus& status, const auto& responses) {
       if (!status.ok() || responses.front().kv().lease() != lease) return;
       context_.world.Fail("LeaderTruthful", {host->number(), 0},
                           absl::StrCat("lease ", lease, " has been revoked, but this member reports it as the leader"));

@@ -11,7 +11,7 @@ namespace lockstep::sim::member {
 namespace {
 
 using runtime::RpcCode;
-using runtime::RpcStatus;
+using server::RpcStatus;
 
 constexpr int kNormalClosure = 1000;
 
@@ -23,7 +23,7 @@ RpcStatus TransportError(const HttpResult& result) {
 
 RpcResponse DecodeGrpcResponse(const HttpResult& result) {
   RpcResponse response;
-  runtime::GrpcMessageReader reader(result.body.size());
+  server::GrpcMessageReader reader(result.body.size());
   // The reader's size limit is the size of the body, so it fails only for a message that has not arrived completely.
   const RpcStatus read = reader.Add(result.body, [&response](std::string_view message) {
     response.messages.emplace_back(message);
@@ -37,7 +37,7 @@ RpcResponse DecodeGrpcResponse(const HttpResult& result) {
     response.status = {RpcCode::kDataLoss, "the gRPC response lacks its status or a part of a message"};
   } else {
     response.status = {static_cast<RpcCode>(std::stoi(code->second)),
-                       text == result.headers.end() ? "" : runtime::PercentDecode(text->second)};
+                       text == result.headers.end() ? "" : server::PercentDecode(text->second)};
   }
   return response;
 }

@@ -13,7 +13,7 @@ namespace lockstep::sim::member {
 
 struct RpcResponse {
   std::vector<std::string> messages;
-  std::optional<runtime::RpcStatus> status;  // The status is empty until the call has ended.
+  std::optional<server::RpcStatus> status;  // The status is empty until the call has ended.
 };
 
 // Decodes a gRPC response. The resulting messages are serialized protocol buffers.

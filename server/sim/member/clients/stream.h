@@ -18,16 +18,16 @@ namespace lockstep::sim::member {
 inline constexpr const char* kWatchMethod = "/etcdserverpb.Watch/Watch";
 inline constexpr const char* kKeepAliveMethod = "/etcdserverpb.Lease/LeaseKeepAlive";
 
-class Stream final : private runtime::RpcHandler {
+class Stream final : private server::RpcHandler {
  public:
   // Opens a connection of its own. `computer` outlives this object. `request` need not have its message.
-  Stream(ClientComputer& computer, const Host& host, const runtime::RpcRequest& request,
+  Stream(ClientComputer& computer, const Host& host, const server::RpcRequest& request,
          const google::protobuf::Message& first)
       : own_client_(std::in_place, computer.tasks(), computer.tasks(), computer.network(),
                     ClientAddress(host.number(), *host.cluster())),
         call_(Open(*own_client_, request, first)) {}
   // Shares the connection of `client`, which outlives this object.
-  Stream(runtime::Http2Client& client, const runtime::RpcRequest& request, const google::protobuf::Message& first)
+  Stream(server::Http2Client& client, const server::RpcRequest& request, const google::protobuf::Message& first)
       : call_(Open(client, request, first)) {}
 
   // Reads no more than the stream's window.
@@ -41,23 +41,23 @@ class Stream final : private runtime::RpcHandler {
     return responses;
   }
   // Returns nothing while the call lasts.
-  const std::optional<runtime::RpcStatus>& status() const { return status_; }
+  const std::optional<server::RpcStatus>& status() const { return status_; }
 
  private:
-  std::unique_ptr<runtime::OpenRpc> Open(runtime::Http2Client& client, runtime::RpcRequest request,
-                                         const google::protobuf::Message& first) {
+  std::unique_ptr<server::OpenRpc> Open(server::Http2Client& client, server::RpcRequest request,
+                                        const google::protobuf::Message& first) {
     const std::string message = first.SerializeAsString();
     request.message = message;
     request.is_last = request.method != kWatchMethod && request.method != kKeepAliveMethod;
     return client.Open(request, *this);
   }
   void OnMessage(std::string_view message) override { messages_.emplace_back(message); }
-  void OnEnded(const runtime::RpcStatus& status) override { status_ = status; }
+  void OnEnded(const server::RpcStatus& status) override { status_ = status; }
 
-  std::optional<runtime::Http2Client> own_client_;
-  std::unique_ptr<runtime::OpenRpc> call_;
+  std::optional<server::Http2Client> own_client_;
+  std::unique_ptr<server::OpenRpc> call_;
   std::vector<std::string> messages_;
-  std::optional<runtime::RpcStatus> status_;
+  std::optional<server::RpcStatus> status_;
 };
 
 }  // namespace lockstep::sim::member

@@ -146,7 +146,7 @@ void TypedClients::ConnectRemote() {
   remote_.reset();
   TaskList& tasks = computer_.emplace(context_, context_.tuning.drift_ppm_max).tasks();
   ClusterRecord& cluster = context_.clusters.back();
-  std::vector<std::unique_ptr<runtime::Http2Client>> channels;
+  std::vector<std::unique_ptr<server::Http2Client>> channels;
   for (const Host* host : fleet_.Members()) {
     channels.push_back(std::make_unique<BrittleClient>(context_.world, tasks, computer_->network(),
                                                        ClientAddress(host->number(), cluster)));

@@ -51,7 +51,7 @@ void AskAboutMembers(const TypedContext& client, Fleet& fleet, int64_t deadline)
     return api::RemoveMember(caller, kNobody, deadline, client.Track<Empty>("RemoveMember", deadline, must_fail));
   const Host* const host = fleet.Pick([&](const Host& any) { return fleet.IsMember(any) && any.was_ready(); });
   if (host == nullptr || host->cluster() != &client.cluster) return;
-  api::UpdateMember(caller, runtime::MemberOf(host->node_id()), PeerUrl(host->number()), deadline,
+  api::UpdateMember(caller, server::MemberOf(host->node_id()), PeerUrl(host->number()), deadline,
                     client.Track<Empty>("UpdateMember", deadline));
 }
 
@@ -73,10 +73,10 @@ void Maintain(const TypedContext& client, Fleet& fleet, int64_t deadline) {
   const Host* const own =
       fleet.Pick([&](const Host& any) { return client.process != nullptr && any.process() == client.process; });
   const Host* const other = fleet.PickListeningMember();
-  const uint64_t id = other == nullptr ? 0 : runtime::MemberOf(other->node_id());
+  const uint64_t id = other == nullptr ? 0 : server::MemberOf(other->node_id());
   const auto tracked = [&](const char* call) { return client.Track<Empty>(call, deadline); };
   const auto check_status = [&client, own](const Result<kv::MemberStatus>& status) {
-    client.Require(!status.ok() || own == nullptr || status->member_id == runtime::MemberOf(own->node_id()),
+    client.Require(!status.ok() || own == nullptr || status->member_id == server::MemberOf(own->node_id()),
                    "WellFormedResponses", "the status is that of another member");
   };
   const auto check_alarms = [&client](const Result<std::vector<kv::Alarm>>& alarms) {

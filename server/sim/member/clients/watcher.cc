@@ -52,7 +52,7 @@ void StartWatch(Context& context, Api& api, const Host& host) {
   create.set_start_revision(first);
   api.Call<etcdserverpb::WatchResponse>(
       host, kWriter, kOpenWatch, request,
-      [&context, &host, &cluster, first](const runtime::RpcStatus&, const auto& responses) {
+      [&context, &host, &cluster, first](const server::RpcStatus&, const auto& responses) {
         const std::string wrong = FindWrongEvent(cluster, first, responses);
         if (!wrong.empty()) context.world.Fail("WatchComplete", {host.number(), 0}, wrong);
         if (responses.empty() || responses.back().events().empty()) return;

@@ -8,7 +8,7 @@
 
 namespace lockstep::sim::member {
 
-using runtime::RpcStatus;
+using server::RpcStatus;
 
 std::string PrefixOf(const ClusterRecord& cluster) { return absl::StrCat(kRegistersBegin, cluster.number, "/"); }
 

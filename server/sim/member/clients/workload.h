@@ -76,7 +76,7 @@ class Workload {
   void End(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision);
   void Invoke(const Host& host, Command operation, Done done);
   // `revision` is the revision of the write that the operation made or read, or 0 if there is none.
-  void Complete(ClusterRecord& cluster, const Command& operation, const runtime::RpcStatus& status, uint64_t result,
+  void Complete(ClusterRecord& cluster, const Command& operation, const server::RpcStatus& status, uint64_t result,
                 int64_t revision);
   void CheckHeader(ClusterRecord& cluster, const etcdserverpb::ResponseHeader& header);
   void CheckInherited(const ClusterRecord& cluster, const etcdserverpb::RangeResponse& response);

@@ -198,7 +198,7 @@ std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* 
 
 zk::PortStamp ZooKeeperClients::Parts::StampOf(const Host& host) {
   if (!HasPort(host) || host.process()->is_dead()) return std::nullopt;
-  const runtime::ZooKeeperPort* const port = host.server()->daemon()->zookeeper();
+  const server::ZooKeeperPort* const port = host.server()->daemon()->zookeeper();
   if (port == nullptr) return std::nullopt;
   const zookeeper::ServerStatistics statistics = port->statistics();
   if (statistics.is_shut_down) return std::nullopt;
@@ -242,7 +242,7 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, const std::shared_pt
   if (store == nullptr || offline != nullptr || store->is_applying()) return;
 
   // The state of a member is compared with the model whenever it has been loaded from a disk or a snapshot.
-  const runtime::Daemon& daemon = *host.server()->daemon();
+  const server::Daemon& daemon = *host.server()->daemon();
   const Progress now{host.process()->id(), daemon.machine().restores(), world_.now};
   Progress& progress = progress_[host.number()];
   const bool is_restarted = now.process != progress.process;

@@ -45,8 +45,8 @@ bool HasStored(const Host& host, const NodeSet& voters, size_t learners) {
 }
 
 bool ListsUnstartedMember(const HttpResult& members_page, const std::string& peer_url) {
-  const auto page = runtime::DecodeMembersPage(members_page.body);
-  return page.ok() && std::ranges::any_of(page->members, [&peer_url](const runtime::ListedMember& member) {
+  const auto page = server::DecodeMembersPage(members_page.body);
+  return page.ok() && std::ranges::any_of(page->members, [&peer_url](const server::ListedMember& member) {
            return member.name.empty() && member.peer_urls == std::vector{peer_url};
          });
 }
@@ -138,7 +138,7 @@ void Operator::RiskQuorum() {
     });
   };
   etcdserverpb::MemberRemoveRequest remove;
-  remove.set_id(runtime::MemberOf(context_.Pick(running)->node_id()));
+  remove.set_id(server::MemberOf(context_.Pick(running)->node_id()));
   etcdserverpb::MemberAddRequest add;
   add.add_peerurls(PeerUrl(kServersMax + 2));
   world_.choices.Below(2) == 0 ? expect_refusal(kMemberRemove, remove) : expect_refusal(kMemberAdd, add);
@@ -203,7 +203,7 @@ void Operator::Add(Host& host, bool as_observer) {
     if (as_learner && fleet_.Observers().size() > (as_observer ? 1 : 0)) context_.Reach(Goal::kSeveralLearners);
     if (as_learner && !as_observer) {
       etcdserverpb::MemberPromoteRequest promote;
-      promote.set_id(runtime::MemberOf(host.node_id()));
+      promote.set_id(server::MemberOf(host.node_id()));
       procedure_.Send<etcdserverpb::MemberPromoteResponse>(kMemberPromote, promote, Error::kMemberNotLearner);
       procedure_.Do([this] { context_.Reach(Goal::kPromoted); });
     }
@@ -237,7 +237,7 @@ void Operator::Announce(const std::string& peer_url, bool as_learner) {
 
 void Operator::Remove(NodeId node) {
   etcdserverpb::MemberRemoveRequest remove;
-  remove.set_id(runtime::MemberOf(node));
+  remove.set_id(server::MemberOf(node));
   procedure_.Send<etcdserverpb::MemberRemoveResponse>(kMemberRemove, remove, Error::kMemberNotFound);
 }
 
@@ -336,7 +336,7 @@ void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
   std::vector<std::shared_ptr<const Backup>> backups;
   backups.reserve(servers.size());
   for (zookeeper::files::ServerFiles& files : source.servers) {
-    const runtime::RestoreOptions options{
+    const server::RestoreOptions options{
         .bump_revision = bump, .skip_hash_check = lacks_writes, .zookeeper_data_log_dir = files.options.data_log_dir};
     backups.push_back(std::make_shared<const Backup>(Backup{.options = options, .zookeeper = std::move(files)}));
   }

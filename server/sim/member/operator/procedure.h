@@ -40,7 +40,7 @@ class Procedure : public StepQueue {
             Done done, const std::function<void(const std::vector<Response>&)>& inspect = nullptr) {
     api_.Call<Response>(
         host, kRoot, method, request,
-        [this, already_done, inspect, done = std::move(done)](const runtime::RpcStatus& status, const auto& responses) {
+        [this, already_done, inspect, done = std::move(done)](const server::RpcStatus& status, const auto& responses) {
           SetError(status.text);
           if (status.ok() && inspect != nullptr) inspect(responses);
           done(status.ok() || (already_done != kvsm::Error::kNone && Is(status, already_done)));

@@ -19,14 +19,14 @@ enum class Mistake : uint8_t { kNone, kDamagedBackup, kMissingBackup, kWrongName
 // Opens `backup` as if it were an etcd data directory. A backup is an etcd database file followed by a SHA-256
 // hash, so this function strips the hash and reads the rest as the database.
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const Backup& backup,
-                                                                           const runtime::RestoreContext& context) {
-  const std::string_view bytes(backup.bytes.data(), backup.bytes.size() - runtime::Sha256::kBytes);
-  const auto database = runtime::ReadEtcdDatabase("db", runtime::FileInput::Of(bytes), context);
+                                                                           const server::RestoreContext& context) {
+  const std::string_view bytes(backup.bytes.data(), backup.bytes.size() - server::Sha256::kBytes);
+  const auto database = server::ReadEtcdDatabase("db", server::FileInput::Of(bytes), context);
   if (!database.ok()) return database.status();
-  runtime::EtcdReplay replay{.wal_directory = "wal"};
+  server::EtcdReplay replay{.wal_directory = "wal"};
   for (const auto& [name, content] : backup.etcd_wal) replay.file_names.push_back(name);
   replay.read_file = [&backup](const std::string& path) { return backup.etcd_wal.at(path.substr(path.find('/') + 1)); };
-  return runtime::ReplayEtcdWal(**database, replay, context.log);
+  return server::ReplayEtcdWal(**database, replay, context.log);
 }
 
 // Returns a damaged copy of `backup`. The copy has one flipped bit in a place that a checksum covers, or, for a
@@ -53,20 +53,20 @@ void RestoreCommand::DrawRepetition(const runtime::MemoryDisk& disk) {
   if (stage_ == Stage::kInterrupted && (disk.Paths().empty() || context_.world.choices.Below(3) == 0)) Repeat();
 }
 
-void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, const runtime::Settings& settings,
-                         const runtime::LogLines& log) {
+void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, const server::Settings& settings,
+                         const server::LogLines& log) {
   const auto restore = [&](const Backup& backup, Mistake mistake = Mistake::kNone) {
     const auto open =
         [&](const std::string& path, bool skip_hash_check,
-            const runtime::RestoreContext& context) -> absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> {
+            const server::RestoreContext& context) -> absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> {
       if (mistake == Mistake::kMissingBackup) return absl::NotFoundError(path + ": No such file or directory");
       if (backup.zookeeper.has_value()) {
         return OpenZooKeeperFiles(context_, server_, *backup.zookeeper, skip_hash_check, context);
       }
       if (!backup.etcd_wal.empty()) return OpenEtcdDirectory(backup, context);
-      return runtime::ReadBackup(path, runtime::FileInput::Of(backup.bytes), skip_hash_check, context);
+      return server::ReadBackup(path, server::FileInput::Of(backup.bytes), skip_hash_check, context);
     };
-    runtime::Settings flags = settings;
+    server::Settings flags = settings;
     if (mistake == Mistake::kWrongName) flags.name += "x";
     return runtime::RestoreBackup(process, "backup", open, flags, log, backup.options);
   };

@@ -24,7 +24,7 @@ class Process;
 
 struct Backup {
   std::string bytes;
-  runtime::RestoreOptions options;
+  server::RestoreOptions options;
   // If there are WAL files, the restore imports the data directory of an etcd member with `bytes` as its database.
   std::map<std::string, std::string> etcd_wal;
   // If this is set, the restore imports these files of a ZooKeeper server, and not `bytes` or `etcd_wal`.
@@ -53,8 +53,8 @@ class RestoreCommand {
   // `disk`.
   void DrawRepetition(const runtime::MemoryDisk& disk);
   // Runs the command in `process`, whose disk is `disk`. Requires: is_due().
-  void Run(Process& process, const runtime::MemoryDisk& disk, const runtime::Settings& settings,
-           const runtime::LogLines& log);
+  void Run(Process& process, const runtime::MemoryDisk& disk, const server::Settings& settings,
+           const server::LogLines& log);
 
   // Returns true if the next process must run the command instead of the server.
   bool is_due() const { return stage_ == Stage::kDue; }

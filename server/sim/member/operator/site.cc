@@ -64,7 +64,7 @@ class MemberSite final : public careless::Site {
     const State* const view = PickServer().state();
     if (kind == 0 || view == nullptr || view->configuration().voters.empty()) return BackUp(done);
     const NodeSet members = view->configuration().Members();
-    const uint64_t member = runtime::MemberOf(context_.Pick(std::vector(members.begin(), members.end())));
+    const uint64_t member = server::MemberOf(context_.Pick(std::vector(members.begin(), members.end())));
     if (kind <= 2) return Change<etcdserverpb::MemberRemoveRequest>("Cluster/MemberRemove", member, done);
     if (kind == 3) return Change<etcdserverpb::MemberPromoteRequest>("Cluster/MemberPromote", member, done);
     // As in etcd, a sole voter accepts a second one, and then waits for it. That is no violation of QuorumKept.
@@ -154,13 +154,13 @@ class MemberSite final : public careless::Site {
             const std::function<void(const Response&)>& take, Completion done, int64_t timeouts = 4) {
     call.target = "/etcdserverpb." + method;
     call.headers["content-type"] = "application/grpc";
-    runtime::AppendGrpcMessage(request.SerializeAsString(), call.body);
+    server::AppendGrpcMessage(request.SerializeAsString(), call.body);
     const auto finish = [this, method, take, done = std::move(done)](const HttpResult& result) {
       const RpcResponse response = DecodeGrpcResponse(result);
       for (const std::string& bytes : response.messages) {
         if (Response message; take != nullptr && message.ParseFromString(bytes)) take(message);
       }
-      const auto status = response.status.value_or(runtime::RpcStatus{runtime::RpcCode::kDeadlineExceeded, "timeout"});
+      const auto status = response.status.value_or(server::RpcStatus{runtime::RpcCode::kDeadlineExceeded, "timeout"});
       if (!method.starts_with("KV")) context_.Log(0, absl::StrCat(method, " ends: ", status.ok() ? "OK" : status.text));
       done({static_cast<absl::StatusCode>(status.code), status.text});
     };
@@ -169,7 +169,7 @@ class MemberSite final : public careless::Site {
 
   template <typename Request>
   void Change(const std::string& method, uint64_t member, const Completion& done) {
-    Say(absl::StrCat(method, " ", ToString(runtime::NodeOf(member))));
+    Say(absl::StrCat(method, " ", ToString(server::NodeOf(member))));
     Request request;
     request.set_id(member);
     Call<etcdserverpb::MemberListResponse>(method, request, nullptr, done);
@@ -317,7 +317,7 @@ class MemberSite final : public careless::Site {
     for (SiteHost& host : servers_) {
       if (host.state() == nullptr) continue;
       const bool is_wrong =
-          *accused->rbegin() == 0 ? &host != kept : accused->contains(runtime::MemberOf(host.state()->id));
+          *accused->rbegin() == 0 ? &host != kept : accused->contains(server::MemberOf(host.state()->id));
       if (is_wrong && !Replace(host)) return false;
     }
     request.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
@@ -329,54 +329,54 @@ class MemberSite final : public careless::Site {
   }
 
   void FollowInspect() {
-    std::vector<runtime::Inspection> found;
+    std::vector<server::Inspection> found;
     for (SiteHost& host : servers_) {
       host.Halt();
       host.SetUsed(false);
       host.line().forces_new_cluster = false;
-      const runtime::Inspection& last = found.emplace_back(host.Inspect());
+      const server::Inspection& last = found.emplace_back(host.Inspect());
       found.back().directory = absl::StrCat("server ", host.number());
       context_.Log(host.number(),
-                   absl::StrCat("inspect: ", ToString(last.record.value_or(runtime::MemberRecord()).self), " at ",
+                   absl::StrCat("inspect: ", ToString(last.record.value_or(server::MemberRecord()).self), " at ",
                                 last.last.index, " of ", ToString(last.members), ": ", last.refusal.ToString()));
     }
-    std::vector<runtime::RecoveryPlan> plans = PlanRecovery(found);
-    std::erase_if(plans, [](const runtime::RecoveryPlan& plan) { return plan.newest == nullptr; });
+    std::vector<server::RecoveryPlan> plans = PlanRecovery(found);
+    std::erase_if(plans, [](const server::RecoveryPlan& plan) { return plan.newest == nullptr; });
     // The operator chooses among several clusters, and stays with that choice.
-    auto plan = std::ranges::find_if(plans, [chosen = &found[chosen_]](const runtime::RecoveryPlan& any) {
+    auto plan = std::ranges::find_if(plans, [chosen = &found[chosen_]](const server::RecoveryPlan& any) {
       return std::ranges::contains(any.usable, chosen);
     });
     if (plan == plans.end()) plan = plans.begin();
     const careless::Writes surviving = Surviving([&](careless::SiteHost& host) {
-      const runtime::Inspection& own = found[host.number() - 1];
+      const server::Inspection& own = found[host.number() - 1];
       return !absl::IsCancelled(own.refusal) &&
              (plans.empty() || (own.record.has_value() && own.record->cluster_id == plan->cluster_id));
     });
     if (plans.empty()) return BeginAgain(surviving);
     chosen_ = HomeOf(*plan->newest).number() - 1;
-    const std::vector<runtime::RecoveryStep>& steps = plan->has_majority ? plan->repair : plan->forced;
+    const std::vector<server::RecoveryStep>& steps = plan->has_majority ? plan->repair : plan->forced;
     MoveDirectoriesHome(steps, found);
     // All directories were inspected, so the other members are lost for good.
     if (!plan->has_majority) ledger().ExpectRecovery(surviving);
-    for (const runtime::RecoveryStep& step : steps) {
+    for (const server::RecoveryStep& step : steps) {
       if (!Take(step)) return;
     }
     context_.Reach(plan->has_majority ? Goal::kInspectedAndRepaired : Goal::kInspectedAndForced);
   }
 
   // Returns the server that has the usual flags of the directory's member.
-  SiteHost& HomeOf(const runtime::Inspection& directory) {
+  SiteHost& HomeOf(const server::Inspection& directory) {
     const std::string& address = directory.record->addresses.at(directory.record->self);
     return *std::ranges::find(servers_, address,
                               [](const SiteHost& host) { return StackWires::Address(host.number()); });
   }
 
-  void MoveDirectoriesHome(const std::vector<runtime::RecoveryStep>& steps,
-                           const std::vector<runtime::Inspection>& found) {
-    std::vector<const runtime::Inspection*> places;
+  void MoveDirectoriesHome(const std::vector<server::RecoveryStep>& steps,
+                           const std::vector<server::Inspection>& found) {
+    std::vector<const server::Inspection*> places;
     places.reserve(found.size());
-    for (const runtime::Inspection& directory : found) places.push_back(&directory);
-    for (const runtime::RecoveryStep& step : steps) {
+    for (const server::Inspection& directory : found) places.push_back(&directory);
+    for (const server::RecoveryStep& step : steps) {
       if (step.directory == nullptr) continue;
       const auto from = static_cast<size_t>(std::ranges::find(places, step.directory) - places.begin());
       const size_t to = HomeOf(*step.directory).number() - 1;
@@ -387,9 +387,9 @@ class MemberSite final : public careless::Site {
     }
   }
 
-  bool Take(const runtime::RecoveryStep& step) {
-    using enum runtime::RecoveryStep::Action;
-    if (step.action == kRemove) return Remove(runtime::MemberOf(step.member));
+  bool Take(const server::RecoveryStep& step) {
+    using enum server::RecoveryStep::Action;
+    if (step.action == kRemove) return Remove(server::MemberOf(step.member));
     SiteHost& host = HomeOf(*step.directory);
     if (step.action == kPromote) return Promote(host);
     if (step.action == kJoin) return AddAndJoin(host, kNodeDirectory, step.is_learner);

@@ -14,7 +14,7 @@ namespace lockstep::sim::member {
 SiteHost::SiteHost(careless::Site& site, Context& context, uint32_t number)
     : careless::SiteHost(site, number),
       context_(context),
-      log_(world_.observer != nullptr ? runtime::LogLevel::kInfo : runtime::LogLevel::kError,
+      log_(world_.observer != nullptr ? server::LogLevel::kInfo : server::LogLevel::kError,
            [&context, number](std::string_view line) { context.Log(number, MessageOf(line)); }) {}
 
 const State* SiteHost::state() {
@@ -35,7 +35,7 @@ bool SiteHost::Has(const std::string& key) {
 void SiteHost::Start() {
   auto process = std::make_unique<Process>(context_, number_, disk_);
   process->DrawStartupFaults(/*rewrites_directory=*/false);
-  runtime::MemberServer::Callbacks callbacks;
+  server::MemberServer::Callbacks callbacks;
   callbacks.started = callbacks.stopped = [this](const absl::Status& status) {
     starts_ += status.ok() ? 1 : 0;
     if (status.ok()) static_cast<Process&>(*process_).CheckStartupSyncs();
@@ -70,8 +70,8 @@ void SiteHost::RunCommand(const std::function<void(Process&)>& command) {
 }
 
 absl::Status SiteHost::Restore(const std::string& backup) {
-  const auto open = [&backup](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
-    return runtime::ReadBackup(path, runtime::FileInput::Of(backup), skip_hash_check, context);
+  const auto open = [&backup](const std::string& path, bool skip_hash_check, const server::RestoreContext& context) {
+    return server::ReadBackup(path, server::FileInput::Of(backup), skip_hash_check, context);
   };
   absl::Status status = absl::AbortedError("the command has crashed");
   RunCommand([&](Process& process) {
@@ -81,11 +81,11 @@ absl::Status SiteHost::Restore(const std::string& backup) {
   return status;
 }
 
-runtime::Inspection SiteHost::Inspect() {
+server::Inspection SiteHost::Inspect() {
   const bool has_database = std::ranges::any_of(FilesAt(*disk_, "data/keys"), [](const std::string& path) {
-    return runtime::ShowsDatabase(path.substr(sizeof("data/keys")));
+    return server::ShowsDatabase(path.substr(sizeof("data/keys")));
   });
-  runtime::Inspection result{.refusal = absl::AbortedError("the command has crashed")};
+  server::Inspection result{.refusal = absl::AbortedError("the command has crashed")};
   RunCommand([&](Process& process) { result = InspectDirectory(process, kDataDirectory, has_database, log_); });
   return result;
 }

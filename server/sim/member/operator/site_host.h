@@ -27,7 +27,7 @@ class SiteHost final : public careless::SiteHost {
   int starts() const { return starts_; }
   // These two commands require that the host is halted.
   absl::Status Restore(const std::string& backup);
-  runtime::Inspection Inspect();
+  server::Inspection Inspect();
 
   const State* state() override;
   bool Has(const std::string& key) override;
@@ -38,12 +38,12 @@ class SiteHost final : public careless::SiteHost {
   void Start() override;
   void StopProgram() override;
   void RunCommand(const std::function<void(Process&)>& command);
-  runtime::Settings settings() const { return SettingsOf(context_, number_, context_.clusters.front(), line_); }
+  server::Settings settings() const { return SettingsOf(context_, number_, context_.clusters.front(), line_); }
 
   Context& context_;
-  const runtime::LogLines log_;
+  const server::LogLines log_;
   CommandLine line_;
-  std::optional<runtime::MemberServer> server_;
+  std::optional<server::MemberServer> server_;
   bool is_ready_ = false;
   int starts_ = 0;
 };

@@ -311,7 +311,7 @@ class WrongFiles {
 
   // Work that grows with the size of a log segment is invisible at the simulator's usual sizes.
   void CountSyncsOfForcedStart() {
-    context_.change_settings = [](runtime::Settings& settings) { settings.segment_bytes = kLargeSegmentBytes; };
+    context_.change_settings = [](server::Settings& settings) { settings.segment_bytes = kLargeSegmentBytes; };
     site_.ledger().ExpectNewHistory();
     host_->line().forces_new_cluster = true;
     if (Starts("its newest files, with --force-new-cluster", newest().Clone()))

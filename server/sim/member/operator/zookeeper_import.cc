@@ -15,8 +15,8 @@ namespace {
 namespace zk_files = zookeeper::files;
 
 // Collects each line without its time, and without the advice that follows a finding.
-runtime::LogLines CollectFindings(std::string& findings) {
-  return runtime::LogLines(runtime::LogLevel::kInfo, [&findings](std::string_view line) {
+server::LogLines CollectFindings(std::string& findings) {
+  return server::LogLines(server::LogLevel::kInfo, [&findings](std::string_view line) {
     line.remove_prefix(line.find("\"msg\""));
     findings.append(line.substr(0, std::min(line.find(". "), line.find('\n')))).append("; ");
   });
@@ -24,7 +24,7 @@ runtime::LogLines CollectFindings(std::string& findings) {
 
 // Runs a dry run. If `is_racing`, the first read of the newest log finds it gone, or sees a part that is still blank.
 absl::StatusOr<std::string> Rehearse(Choices& choices, const zk_files::ServerFiles& files,
-                                     const runtime::Settings& settings, bool is_racing) {
+                                     const server::Settings& settings, bool is_racing) {
   std::string unfinished = files.contents.at(files.last_log);
   zk_files::FileSystem file_system = zk_files::MemoryFileSystem(files.contents);
   file_system.open = [&](const std::string& path) -> absl::StatusOr<zk_files::FileInput> {
@@ -36,7 +36,7 @@ absl::StatusOr<std::string> Rehearse(Choices& choices, const zk_files::ServerFil
   zk_files::RecoveryOptions options = files.options;
   options.is_live = true;
   std::string findings;
-  const absl::Status status = runtime::ReportZooKeeperImport(
+  const absl::Status status = server::ReportZooKeeperImport(
       [&] { return zk_files::RecoverDirectory(file_system, options); }, settings, CollectFindings(findings));
   if (!status.ok()) return status;
   return findings;
@@ -80,10 +80,10 @@ void DamageZooKeeperFiles(Choices& choices, zookeeper::files::ServerFiles& serve
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenZooKeeperFiles(Context& context, uint32_t server,
                                                                             const zk_files::ServerFiles& files,
                                                                             bool skip_hash_check,
-                                                                            const runtime::RestoreContext& restore) {
+                                                                            const server::RestoreContext& restore) {
   World& world = context.world;
   std::string findings;
-  auto image = runtime::ReadZooKeeperDirectory(
+  auto image = server::ReadZooKeeperDirectory(
       zk_files::MemoryFileSystem(files.contents), files.options.data_dir, skip_hash_check,
       {restore.files, restore.progress, CollectFindings(findings), restore.zookeeper_data_log_dir, restore.settings});
   if (!image.ok()) return image;
@@ -91,7 +91,7 @@ absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenZooKeeperFiles(Cont
   const auto fail = [&](const std::string& why) {
     world.Fail("ImportReported", {server, 0}, why + ", but the import reports " + findings);
   };
-  if (dynamic_cast<const runtime::ForeignImage&>(**image).is_complete() == files.lacks_writes ||
+  if (dynamic_cast<const server::ForeignImage&>(**image).is_complete() == files.lacks_writes ||
       findings.contains("needs --skip-hash-check") != files.lacks_writes) {
     fail(files.lacks_writes ? "the log lacks transactions" : "the log is complete");
   }

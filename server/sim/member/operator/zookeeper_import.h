@@ -29,7 +29,7 @@ void DamageZooKeeperFiles(Choices& choices, zookeeper::files::ServerFiles& serve
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenZooKeeperFiles(Context& context, uint32_t server,
                                                                             const zookeeper::files::ServerFiles& files,
                                                                             bool skip_hash_check,
-                                                                            const runtime::RestoreContext& restore);
+                                                                            const server::RestoreContext& restore);
 
 }  // namespace lockstep::sim::member
 
