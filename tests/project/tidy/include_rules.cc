@@ -27,33 +27,39 @@ const Words kCoreDecides = {"core/action",      "core/election", "core/membershi
 
 const Words kProtocolNeutral = {"server/common/", "server/http/", "server/rpc/", "runtime/", "core/"};
 
+// These use the operating system, so code that the simulator runs must not include them.
+const Words kOnLinux = {"runtime/posix",       "runtime/node", "runtime/client/client.h", "extras/groups/node",
+                        "server/member/posix", "server/embed", "server/lockstepd"};
+
+// CheckOrder narrows this to the directories before each part of the simulator.
+const Words kSimulated = {"core/", "spec/", "traces/", "runtime/", "kvsm/", "sim/", "server/", "extras/"};
+const Words kSimulatorLibraries = {"absl/", "google/protobuf/", "nlohmann/"};
+
 const std::vector<IncludeRule>& IncludeRules() {
   static const std::vector<IncludeRule> rules = {
+      {"base/", {}, {"absl/"}, {}, true},
       {"core/", {"core/"}, {"absl/"}, {}, false},
       {"kvsm/kvsm_benchmark", {"kvsm/", "core/check.h"}, {"absl/", "google/protobuf/"}, {}, true},  // memory in use
       {"kvsm/disk/",
        {"kvsm/", "runtime/checkpoint.h", "runtime/rocks/state_files.h", "runtime/rocks/sorted_files.h",
-        "runtime/rocks/cached_only.h", "runtime/rocks/rocksdb_versions.h", "base/big_endian.h", "core/check.h"},
+        "runtime/rocks/cached_only.h", "runtime/rocks/rocksdb_versions.h", "core/check.h"},
        {"absl/", "rocksdb/"},
        {},
        false},
-      {"kvsm/",
-       {"kvsm/", "base/big_endian.h", "base/byte_reader.h", "core/check.h", "base/rpc_code.h", "base/varint.h"},
-       {"absl/", "google/protobuf/"},
-       {},
-       false},
-      {"spec/model", {"spec/", "core/types.h", "base/varint.h"}, {"absl/"}, {}, false},
+      {"kvsm/", {"kvsm/", "core/check.h"}, {"absl/", "google/protobuf/"}, {}, false},
+      {"spec/model", {"spec/", "core/types.h"}, {"absl/"}, {}, false},
       // Files of histories: mapped, and one of the formats is protobuf.
       {"spec/linearizability/check_benchmark", {"spec/linearizability/"}, {"absl/"}, {}, true},  // peak memory
       {"spec/linearizability/format/", {"spec/linearizability/"}, {"absl/", "google/protobuf/", "nlohmann/"}, {}, true},
       {"spec/", {"spec/", "core/"}, {"absl/", "nlohmann/"}, kCoreDecides, false},
-      {"traces/",
-       {"traces/", "core/", "base/crc32c.h", "base/little_endian.h"},
-       {"absl/", "google/protobuf/", "nlohmann/"},
-       kCoreDecides,
-       false},
-      // CheckLayers orders the folders within runtime/ and server/.
+      {"traces/", {"traces/", "core/"}, {"absl/", "google/protobuf/", "nlohmann/"}, kCoreDecides, false},
+      // The client's decisions stand on the seams, and client.cc puts them on Linux.
+      {"runtime/client/client", {"runtime/"}, {"absl/"}, {}, true},
+      {"runtime/client/", {"runtime/", "core/"}, {"absl/"}, kOnLinux, false},
       {"runtime/", {"runtime/", "core/", "traces/"}, {"absl/", "google/protobuf/", "nlohmann/", "openssl/"}, {}, true},
+      {"server/sim/member/clients/http2_exchange", {"server/sim/", "sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
+      {"server/sim/", kSimulated, kSimulatorLibraries, kOnLinux, false},
+      {"server/zookeeper/sim/", kSimulated, kSimulatorLibraries, kOnLinux, false},
       // These three are independent of the client protocol.
       {"server/common/", kProtocolNeutral, {"absl/", "google/protobuf/", "openssl/"}, {}, false},
       {"server/http/", kProtocolNeutral, {"absl/", "google/protobuf/", "openssl/"}, {}, true},
@@ -82,27 +88,28 @@ const std::vector<IncludeRule>& IncludeRules() {
        {"absl/", "rocksdb/"},
        {"runtime/node", "runtime/posix"},
        true},
+      {"sim/", kSimulated, kSimulatorLibraries, kOnLinux, false},
       // It replaces the operating system below server/embed, runtime/node and the clients.
-      {"extras/programs/", {"sim/", "kvsm/", "runtime/", "server/"}, {"absl/"}, {}, true},
+      {"extras/programs/", {"extras/", "sim/", "kvsm/", "runtime/", "server/"}, {"absl/"}, {}, true},
       // It starts the processes of an adapter.
       {"extras/adapters/child", {"extras/adapters/"}, {"absl/"}, {}, true},
-      {"server/sim/member/clients/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
-      {"sim/",
-       {"sim/", "core/", "spec/", "kvsm/", "traces/", "runtime/", "server/", "client/"},
-       {"absl/", "google/protobuf/", "nlohmann/"},
-       {"client/client", "runtime/node", "runtime/posix", "server/member/posix", "server/embed", "server/lockstepd"},
-       false},
-      // What decides (caller, line) stands on the seams; client.cc puts it on Linux.
-      {"client/client", {"client/", "runtime/"}, {"absl/"}, {}, true},
-      {"extras/groups/client/objects/object_client.cc", {"client/", "runtime/posix/thread_primitives.h"}, {"absl/"}, {}, false},
-      {"client/", {"client/", "runtime/", "core/"}, {"absl/"}, {"runtime/posix", "runtime/node"}, false},
+      {"extras/adapters/", kSimulated, kSimulatorLibraries, kOnLinux, false},
+      {"extras/groups/sim/", kSimulated, kSimulatorLibraries, kOnLinux, false},
+      {"extras/groups/client/objects/object_client.cc", {"extras/groups/", "runtime/"}, {"absl/"}, {}, false},
+      {"extras/groups/client/", {"extras/groups/", "runtime/", "core/"}, {"absl/"}, kOnLinux, false},
+      {"extras/groups/node/", {"extras/groups/", "runtime/", "core/"}, {"absl/"}, {}, true},
+      {"extras/groups/",
+       {"extras/groups/", "runtime/", "core/", "traces/"},
+       {"absl/", "google/protobuf/", "nlohmann/", "openssl/"},
+       kOnLinux,
+       true},
       {"cli/", {""}, {""}, {}, true},
       // An embedding program, with nothing but what everybody's may include.
       {"examples/", {"examples/"}, {"absl/", "lockstep/"}, {}, true},
       // What everybody's may include: free of protobuf and gRPC (tools/package/public_headers.py looks at all behind
       // it).
       {"include/",
-       {"core/", "spec/linearizability/", "runtime/", "server/", "client/", "sim/", "cli/own_program.h"},
+       {"core/", "spec/linearizability/", "runtime/", "server/", "extras/", "sim/", "cli/own_program.h"},
        {"lockstep/"},
        {},
        false},
@@ -147,11 +154,15 @@ std::optional<std::string> Refusal(const SourceFile& file, const Include& includ
       !include.is_angled && std::find(folders.begin(), folders.end(), TopFolder(include.path)) != folders.end();
   if (is_ours) {
     if (is_test && include.path.starts_with("tests/support/")) return std::nullopt;
+    // The proof reads core/ alone.
+    if (include.path.starts_with("base/") && !HasPrefixIn(file.path, {"core/", "examples/"})) return std::nullopt;
     if (HasPrefixIn(include.path, rule.project) && (is_test || !HasPrefixIn(include.path, rule.never)))
       return std::nullopt;
     return absl::StrCat("files of ", std::string(rule.files), " may not include ", std::string(include.path),
                         "; move what needs both to tests/");
   }
+  // Installed headers do not need utfcpp.
+  if (include.path == "utf8.h" && file.path.ends_with(".cc") && !file.path.starts_with("core/")) return std::nullopt;
   if (HasPrefixIn(include.path, rule.libraries)) return std::nullopt;
   if (is_test && HasPrefixIn(include.path, kTestLibraries)) return std::nullopt;
   if (include.is_angled && rule.system) return std::nullopt;
@@ -188,6 +199,11 @@ const std::vector<PurityRule>& PurityRules() {
       {"kvsm/", join({kChance, kDistribution, kTime, kThreads, kHashOrder})},
       {"spec/model", join({kChance, kDistribution, kTime, kThreads})},
       {"sim/", join({kChance, kDistribution})},
+      {"server/sim/", join({kChance, kDistribution})},
+      {"server/zookeeper/sim/", join({kChance, kDistribution})},
+      {"extras/groups/sim/", join({kChance, kDistribution})},
+      {"extras/adapters/", join({kChance, kDistribution})},
+      {"extras/programs/", join({kChance, kDistribution})},
   };
   return rules;
 }
@@ -213,9 +229,9 @@ void CheckIncludes(const SourceTree& tree, Violations& violations) {
   for (const SourceFile& file : tree) folders.push_back(TopFolder(file.path));
   for (const IncludeRule& rule : IncludeRules()) folders.push_back(TopFolder(rule.files));
   for (const SourceFile& file : tree) {
-    const auto rule = std::find_if(IncludeRules().begin(), IncludeRules().end(), [&file](const IncludeRule& candidate) {
-      return file.path.starts_with(candidate.files);
-    });
+    const std::string_view path = IsIntegrationTest(file.path) ? "tests/" : std::string_view(file.path);
+    const auto rule = std::find_if(IncludeRules().begin(), IncludeRules().end(),
+                                   [path](const IncludeRule& candidate) { return path.starts_with(candidate.files); });
     if (!IsCpp(file.path)) continue;
     if (rule == IncludeRules().end()) {
       violations.push_back(absl::StrCat(
@@ -234,7 +250,7 @@ void CheckIncludes(const SourceTree& tree, Violations& violations) {
 
 void CheckPurity(const SourceTree& tree, Violations& violations) {
   for (const SourceFile& file : tree) {
-    if (!IsCpp(file.path) || IsTest(file.path)) continue;
+    if (!IsCpp(file.path) || IsTest(file.path) || IsIntegrationTest(file.path)) continue;
     for (const PurityRule& rule : PurityRules()) {
       if (!file.path.starts_with(rule.files)) continue;
       for (size_t i = 0; i < file.code.size(); ++i) {
@@ -253,14 +269,12 @@ void CheckPurity(const SourceTree& tree, Violations& violations) {
 }
 
 void CheckStackQuestions(const SourceTree& tree, Violations& violations) {
-  const Words questions = {"Stack::k*",         "full_stack",    "member_stack",     "multi_stack",
-                           "application_stack", "adapter_stack", "scenario.services"};
   for (const SourceFile& file : tree) {
     if (!IsCpp(file.path) || IsTest(file.path) || !HasPrefixIn(file.path, {"cli/", "sim/shrink/"})) continue;
-    // A main function lists the stacks that its program links, and the released own_program.h has a default stack.
-    if (file.path.ends_with("main.cc") || file.path == "cli/own_program.h") continue;
+    // A main function lists the stacks that its program links, and own_program.h has a default stack.
+    if (file.path.ends_with("main.cc") || HasPrefixIn(file.path, {"cli/own_program.h", "cli/stacks/"})) continue;
     for (size_t i = 0; i < file.code.size(); ++i) {
-      if (std::ranges::none_of(questions, [&](std::string_view word) { return HasWord(file.code[i], word); })) continue;
+      if (!HasWord(file.code[i], "Stack::k*")) continue;
       violations.push_back(absl::StrCat(file.path, ":", i + 1,
                                         ": this line names a stack; ask its StackInfo (sim/stack_info.h) instead"));
     }

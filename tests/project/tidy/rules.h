@@ -22,19 +22,15 @@ using Violations = std::vector<std::string>;
 // names a path from the root of the project, or a library this table knows.
 void CheckIncludes(const SourceTree& tree, Violations& violations);
 
-// The folders of runtime/ and server/ form a stack of layers, and each includes only layers below it. Tests are exempt.
-void CheckLayers(const SourceTree& tree, Violations& violations);
-
-// Every C++ file has a part in tests/project/tidy/parts.txt. The centre and the product include no header of an optional part,
-// except where that table allows it. Tests are exempt.
-void CheckParts(const SourceTree& tree, Violations& violations);
+// Each directory includes only those before it in one list. A unit test may also include the rest of its top-level
+// directory, and an integration test anything.
+void CheckOrder(const SourceTree& tree, Violations& violations);
 
 // Words that would make a deterministic folder depend on time, chance, threads or hash
 // order do not appear in its code. Tests and benchmarks are free.
 void CheckPurity(const SourceTree& tree, Violations& violations);
 
-// cli/ and sim/shrink neither name a stack of the simulator nor read the Scenario's fields that select it. Tests and
-// main functions are exempt.
+// cli/ and sim/shrink name no stack of the simulator. Tests, main functions and the list in cli/stacks are exempt.
 void CheckStackQuestions(const SourceTree& tree, Violations& violations);
 
 // No conditional compilation: the code that is tested is the code that runs. A header has

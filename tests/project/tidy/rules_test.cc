@@ -89,15 +89,19 @@ TEST(CheckIncludesTest, NamesFileAndLine) {
               ElementsAre(StartsWith("core/log.cc:3: files of core/ may not include sim/core/disk.h")));
 }
 
-TEST(CheckLayersTest, AllowsOnlyLowerLayers) {
+TEST(CheckOrderTest, AllowsOnlyEarlierDirectories) {
   constexpr std::string_view kIncludesDriver = "#include \"runtime/driver/driver.h\"\n";
-  EXPECT_THAT(Check(CheckLayers, "runtime/group/group.cc", kIncludesDriver), IsEmpty());
-  EXPECT_THAT(Check(CheckLayers, "runtime/driver/writes.cc", kIncludesDriver), IsEmpty());
-  EXPECT_THAT(Check(CheckLayers, "runtime/peers/peers_test.cc", kIncludesDriver), IsEmpty());
-  EXPECT_THAT(Check(CheckLayers, "runtime/peers/peers.cc", kIncludesDriver),
-              ElementsAre(StartsWith("runtime/peers/peers.cc:1: runtime/driver/driver.h is not in a lower layer")));
-  EXPECT_THAT(Check(CheckLayers, "runtime/group/group.cc", "#include \"runtime/posix/tls.h\"\n"), SizeIs(1));
-  EXPECT_THAT(Check(CheckLayers, "server/unlisted/file.cc", ""), SizeIs(1));
+  for (const std::string path : {"runtime/group/group.cc", "runtime/driver/writes.cc", "runtime/peers/peers_test.cc",
+                                 "runtime/peers/testing/fake.h", "spec/tests/a.cc", "sim/new/a.cc"}) {
+    EXPECT_THAT(Check(CheckOrder, path, kIncludesDriver), IsEmpty()) << path;
+  }
+  for (const std::string path : {"runtime/peers/peers.cc", "runtime/new/a.cc", "traces/a_test.cc"}) {
+    EXPECT_THAT(Check(CheckOrder, path, kIncludesDriver),
+                ElementsAre(StartsWith(path + ":1: runtime/driver/driver.h is in a later directory")));
+  }
+  EXPECT_THAT(Check(CheckOrder, "runtime/group/group.cc", "#include \"runtime/posix/tls.h\"\n"), SizeIs(1));
+  EXPECT_THAT(Check(CheckOrder, "sim/a.cc", "#include <lockstep/groups.h>\n"), SizeIs(1));
+  EXPECT_THAT(Check(CheckOrder, "server/unlisted/file.cc", ""), SizeIs(1));
 }
 
 TEST(CheckPurityTest, FindsImpureWordsInCode) {
@@ -136,8 +140,7 @@ TEST(CheckPreprocessorTest, WantsTheGuardOfThePathAndNothingElse) {
 }
 
 TEST(CheckStackQuestionsTest, RefusesThemOnlyInTheToolsOutsideMain) {
-  for (const std::string_view line :
-       {"if (stack == sim::Stack::kMulti) {", "return run.scenario.member_stack;", "if (scenario.services) {"}) {
+  for (const std::string_view line : {"if (stack == sim::Stack::kMulti) {", "return scenario.stack != Stack::kCore;"}) {
     EXPECT_THAT(Check(CheckStackQuestions, "cli/fuzz.cc", line), ElementsAre(StartsWith("cli/fuzz.cc:1: "))) << line;
     EXPECT_THAT(Check(CheckStackQuestions, "sim/shrink/draws.cc", line), SizeIs(1)) << line;
     for (const char* path : {"cli/fuzz_main.cc", "cli/failure_test.cc", "sim/swarm.cc"}) {

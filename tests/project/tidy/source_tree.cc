@@ -21,7 +21,7 @@ constexpr std::array<std::string_view, 12> kExtensions = {".h",  ".cc", ".proto"
 bool IsSource(const fs::path& path) {
   const std::string name = path.filename().string();
   const std::string extension = path.extension().string();
-  return name == "run" || name == "WORKSPACE" || name == ".bazelrc" || name == "parts.txt" ||
+  return name == "run" || name == "WORKSPACE" || name == ".bazelrc" ||
          std::find(kExtensions.begin(), kExtensions.end(), extension) != kExtensions.end();
 }
 
@@ -127,6 +127,8 @@ bool IsTest(std::string_view path) {
   return path.ends_with("_test.cc") || path.ends_with("_benchmark.cc") || path.ends_with("_fuzzer.cc") ||
          path.ends_with("_generators.h");
 }
+
+bool IsIntegrationTest(std::string_view path) { return path.starts_with("tests/") || path.contains("/tests/"); }
 
 std::string_view TopFolder(std::string_view path) {
   const size_t slash = path.find('/');

@@ -37,6 +37,8 @@ bool IsCpp(std::string_view path);
 
 // True for unit tests and benchmarks, by their names.
 bool IsTest(std::string_view path);
+// Returns true for a file below any directory named `tests`.
+bool IsIntegrationTest(std::string_view path);
 
 // "core" for "core/log.cc", "" for a file at the root.
 std::string_view TopFolder(std::string_view path);

@@ -103,8 +103,7 @@ void CheckClassNames(const SourceTree& tree, Violations& violations) {
 Violations CheckAll(const SourceTree& tree) {
   Violations violations;
   CheckIncludes(tree, violations);
-  CheckLayers(tree, violations);
-  CheckParts(tree, violations);
+  CheckOrder(tree, violations);
   CheckPurity(tree, violations);
   CheckStackQuestions(tree, violations);
   CheckPreprocessor(tree, violations);

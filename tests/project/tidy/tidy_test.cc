@@ -20,15 +20,13 @@ TEST(TidyTest, TheSourceTreeKeepsItsRules) {
 }
 
 // No other rule forbids this include.
-TEST(TidyTest, AnOptionalPartInTheCentreIsAViolation) {
+TEST(TidyTest, AnUpwardIncludeIsAViolation) {
   auto tree = ReadSourceTree(ProjectRoot());
   ASSERT_TRUE(tree.ok()) << tree.status();
-  tree->push_back(MakeSourceFile("sim/planted.cc", "#include \"extras/groups/sim/simulation.h\"\n"));
-  Violations violations;
-  CheckParts(*tree, violations);
-  std::string report;
-  for (const std::string& violation : violations) report += violation + "\n";
-  EXPECT_NE(report.find("sim/planted.cc:1: the simulator must not include"), std::string::npos) << report;
+  tree->push_back(MakeSourceFile("runtime/peers/planted.cc", "#include \"runtime/group/group.h\"\n"));
+  const Violations violations = CheckAll(*tree);
+  ASSERT_EQ(violations.size(), 1U);
+  EXPECT_TRUE(violations.front().starts_with("runtime/peers/planted.cc:1: runtime/group/group.h is in a later"));
 }
 
 // A reader that finds nothing would find no violation either.
