@@ -31,7 +31,7 @@ class BusyFollower final : public runtime::Consensus {
   absl::StatusOr<RequestId> Propose(runtime::SharedBytes, runtime::AnswerDone) override {
     return absl::UnimplementedError("");
   }
-  absl::StatusOr<RequestId> Read(std::string, runtime::ReadLevel, runtime::AnswerDone) override {
+  absl::StatusOr<RequestId> Read(std::string, ReadLevel, runtime::AnswerDone) override {
     return absl::UnimplementedError("");
   }
   absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, runtime::AnswerDone) override {

@@ -74,7 +74,7 @@ void FreshReads::Ask(std::shared_ptr<Batch> batch) {
       OnAnswer(batch, answer);
       if (gathers && next_ != nullptr) flush_.Set(pause, [this] { Flush(); });
     };
-    const auto asked = consensus_->Read("", runtime::ReadLevel::kLinearizable, std::move(answered));
+    const auto asked = consensus_->Read("", ReadLevel::kLinearizable, std::move(answered));
     if (asked.ok()) return;
     if (!absl::IsResourceExhausted(asked.status())) return End(batch, status_of_(RequestError::kStopped));
   }

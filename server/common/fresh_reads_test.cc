@@ -18,7 +18,7 @@ class QuietConsensus final : public runtime::Consensus {
   absl::StatusOr<RequestId> Propose(runtime::SharedBytes, runtime::AnswerDone) override {
     return absl::UnimplementedError("");
   }
-  absl::StatusOr<RequestId> Read(std::string, runtime::ReadLevel, runtime::AnswerDone done) override {
+  absl::StatusOr<RequestId> Read(std::string, ReadLevel, runtime::AnswerDone done) override {
     asked.push_back(std::move(done));
     return asked.size();
   }

@@ -61,7 +61,7 @@ class RoutingNode final : public runtime::Consensus, public SideChannel, public 
     answers.push_back(std::move(done));
     return answers.size();
   }
-  absl::StatusOr<RequestId> Read(std::string, runtime::ReadLevel, runtime::AnswerDone) override {
+  absl::StatusOr<RequestId> Read(std::string, ReadLevel, runtime::AnswerDone) override {
     return absl::UnimplementedError("");
   }
   absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, runtime::AnswerDone) override {

@@ -64,8 +64,8 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
     std::optional<server::PosixEnvironment> posix;
     server::MemberEnvironment& env =
         simulator != nullptr ? simulator->PrepareMember() : posix.emplace(*(*loop)->real(), log);
-    const auto open = simulator != nullptr ? OpenSimulatedBackup : runtime::OpenBackup;
-    status = runtime::RestoreBackup(env, backup_path, open, *settings, log, restore);
+    const auto open = simulator != nullptr ? OpenSimulatedBackup : server::OpenBackup;
+    status = server::RestoreBackup(env, backup_path, open, *settings, log, restore);
   });
   if (!thread.ok()) return thread.status();
   thread->Join();

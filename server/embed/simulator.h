@@ -25,15 +25,15 @@ class LocalDisk;
 using runtime::Loop;
 using runtime::SpanId;
 
-class runtime::Simulator : public runtime::Simulator {
+class Simulator : public runtime::Simulator {
  public:
   // Returns null in production. Every ThreadSimulator is a Simulator.
-  static runtime::Simulator* Current() { return static_cast<runtime::Simulator*>(ThreadSimulator::Current()); }
+  static Simulator* Current() { return static_cast<Simulator*>(ThreadSimulator::Current()); }
 
   // Replaces what `settings` have taken from the real computer. `data_dir` is the directory as the user has named it.
-  virtual void AdaptSettings(const std::string& data_dir, Settings& settings) = 0;
+  virtual void AdaptSettings(const std::string& data_dir, server::Settings& settings) = 0;
   // Returns the environment of a member that is about to start.
-  virtual MemberEnvironment& PrepareMember() = 0;
+  virtual server::MemberEnvironment& PrepareMember() = 0;
   // Returns the content of the backup files by their paths. All processes see the same files.
   virtual std::map<std::string, std::string>& backups() = 0;
 
@@ -57,18 +57,18 @@ class runtime::Simulator : public runtime::Simulator {
   virtual std::string ChooseAddress(const std::string& address) = 0;
 
   // This is BeginCall for a message to another of the program's processes.
-  virtual runtime::SpanId BeginMessage(std::string_view label, uint64_t owner) = 0;
+  virtual SpanId BeginMessage(std::string_view label, uint64_t owner) = 0;
   virtual void OnMessageReceived(std::string_view bytes) = 0;
   // Returns for how many microseconds a request is held back, so that later ones can overtake it.
   virtual int64_t DrawRequestDelay() = 0;
   // Returns the same for a message from another process.
   virtual int64_t DrawMessageDelay() = 0;
-  virtual runtime::SpanId BeginLock(std::string_view name, int64_t token) = 0;
+  virtual SpanId BeginLock(std::string_view name, int64_t token) = 0;
   // Does nothing if the lock's span has ended already.
-  virtual void EndLock(runtime::SpanId lock, std::string_view why) = 0;
+  virtual void EndLock(SpanId lock, std::string_view why) = 0;
 
  protected:
-  ~runtime::Simulator() = default;
+  ~Simulator() = default;
 };
 
 }  // namespace lockstep::kv::internal

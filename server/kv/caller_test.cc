@@ -19,7 +19,7 @@
 namespace lockstep::kv::internal {
 namespace {
 
-using runtime::RpcCode;
+using RpcCode;
 using server::RpcCall;
 using server::RpcStatus;
 

@@ -58,7 +58,7 @@ class Endpoints::Remote final : private server::RpcHandler {
   }
   void OnEnded(const server::RpcStatus& status) override {
     // Forget the server's version, because it may come back running another release.
-    if (status.code == runtime::RpcCode::kUnavailable) version_.clear();
+    if (status.code == RpcCode::kUnavailable) version_.clear();
     probe_.reset();
   }
 

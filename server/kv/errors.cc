@@ -8,8 +8,8 @@
 namespace lockstep::kv::internal {
 namespace {
 
+using RpcCode;
 using kvsm::Error;
-using runtime::RpcCode;
 using server::RpcStatus;
 
 bool IsAnyError(const RpcStatus& status, std::initializer_list<Error> errors) {

@@ -54,7 +54,7 @@ void WatchStream::Connect() {
 // instead of from an old one that may have been compacted.
 void WatchStream::RequestProgress() {
   if (created_ != nullptr && caller_.endpoints().can_fail_over() && !rpc_->may_have_run()) {
-    return OnEnded({runtime::RpcCode::kUnavailable, "the server does not respond"});
+    return OnEnded({RpcCode::kUnavailable, "the server does not respond"});
   }
   progress_timer_.Set(kProgressMicros, [this] { RequestProgress(); });
   if (!caller_.endpoints().reports_progress(attempts_.endpoint) || event_bytes_ >= caller_.watch_queue_bytes()) return;
@@ -126,7 +126,7 @@ void WatchStream::OnEnded(const server::RpcStatus& status) {
     });
   }
   const auto retry = lifetime_.Guard([this](const absl::Status& login) { login.ok() ? Connect() : Fail(login); });
-  const server::RpcStatus closed{runtime::RpcCode::kUnavailable, "the server has closed the watch"};
+  const server::RpcStatus closed{RpcCode::kUnavailable, "the server has closed the watch"};
   if (!caller_.Recover(attempts_, status.ok() ? closed : status, retry)) Fail(ToStatus(status));
 }
 

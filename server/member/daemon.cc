@@ -333,8 +333,7 @@ std::string Daemon::WriteMetrics() const { return parts_->metrics.Write(); }
 
 void Daemon::ConfirmLeader(const std::function<void(bool)>& done) const {
   const auto answered = [done](const runtime::Answer& answer) { done(answer.status.ok()); };
-  if (!services_.figures().has_leader || !node_->Read("", runtime::ReadLevel::kLinearizable, answered).ok())
-    done(false);
+  if (!services_.figures().has_leader || !node_->Read("", ReadLevel::kLinearizable, answered).ok()) done(false);
 }
 
 void Daemon::OnLogRemembered(const absl::Status& status) {

@@ -13,7 +13,7 @@ void Publication::Begin(runtime::Consensus& node) {
   // A restarted member is already listed in its stale copy of the member table, so being listed is not enough.
   // A linearizable read confirms that it has caught up with the leader.
   const auto asked =
-      node.Read("", runtime::ReadLevel::kLinearizable, lifetime_.Guard([this, retry](const runtime::Answer& answer) {
+      node.Read("", ReadLevel::kLinearizable, lifetime_.Guard([this, retry](const runtime::Answer& answer) {
         if (is_stopped_) return;
         if (!answer.status.ok()) return retry();
         is_done_ = true;

@@ -41,7 +41,7 @@ class SpaceGuard final : public runtime::Consensus {
              std::function<absl::Status()> store_addresses);
 
   absl::StatusOr<RequestId> Propose(runtime::SharedBytes command, runtime::AnswerDone done) override;
-  absl::StatusOr<RequestId> Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) override {
+  absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, runtime::AnswerDone done) override {
     return node_.Read(std::move(query), level, std::move(done));
   }
   // Refuses to add a voter until its address has been written to disk; the etcd services then retry. The address must

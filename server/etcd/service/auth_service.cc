@@ -55,7 +55,7 @@ void AuthService::Register(ServiceMethods& methods) {
   add("RoleGet", &AuthService::GetRole);
   add("RoleList", &AuthService::ListRoles);
   // Requests that are commands as they are.
-  const auto pass = [&]<typename runtime::Request>(const char* name, runtime::Request* (ChangeAuth::*part)()) {
+  const auto pass = [&]<typename Request>(const char* name, Request* (ChangeAuth::*part)()) {
     methods.Add(std::string("/etcdserverpb.Auth/") + name,
                 ServiceUnary([this, part](std::string_view bytes, Call call) {
                   ChangeAuth change;

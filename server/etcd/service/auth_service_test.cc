@@ -82,8 +82,8 @@ class AuthServiceTest : public testing::Test {
     return status.text;
   }
   // Calls a method of etcdserverpb and returns its outcome.
-  template <typename Response, typename runtime::Request>
-  std::string Ask(const std::string& method, const runtime::Request& request, Response* response = nullptr) {
+  template <typename Response, typename Request>
+  std::string Ask(const std::string& method, const Request& request, Response* response = nullptr) {
     Response unused;
     return cluster.Call(node(), "/etcdserverpb." + method, request, response == nullptr ? &unused : response).text;
   }

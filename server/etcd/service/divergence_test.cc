@@ -47,9 +47,8 @@ class DivergenceTest : public testing::Test, public ServiceObserver {
     ASSERT_NE(cluster_.cluster().AwaitLeader(), 0u);
     cluster_.clock().Advance(5 * kSecond);
   }
-  template <typename Response, typename runtime::Request>
-  std::string Call(uint32_t node, const std::string& method, const runtime::Request& request,
-                   Response* response = nullptr) {
+  template <typename Response, typename Request>
+  std::string Call(uint32_t node, const std::string& method, const Request& request, Response* response = nullptr) {
     Response unused;
     return cluster_.Call(node, "/etcdserverpb." + method, request, response == nullptr ? &unused : response).text;
   }

@@ -42,7 +42,7 @@ class HeldRenewals final : public runtime::Consensus {
   bool Repeat(int64_t log_millis);
 
   absl::StatusOr<RequestId> Propose(runtime::SharedBytes command, runtime::AnswerDone done) override;
-  absl::StatusOr<RequestId> Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) override {
+  absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, runtime::AnswerDone done) override {
     return node_->Read(std::move(query), level, std::move(done));
   }
   absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, runtime::AnswerDone done) override {

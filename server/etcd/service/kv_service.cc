@@ -101,9 +101,8 @@ void KvService::Range(std::string_view bytes, Call call) {
   Admit<RangeRequest>(std::move(request), bytes.size(), is_serializable, call);
 }
 
-template <typename runtime::Request>
-void KvService::Admit(std::shared_ptr<const runtime::Request> request, size_t bytes, bool is_serializable,
-                      const Call& call) {
+template <typename Request>
+void KvService::Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call) {
   const bool is_local = is_serializable && context_.reads.caught_up();
   auto start = [this, request = std::move(request), is_local,
                 call = call](const runtime::AdmissionQueue::Turn& turn) mutable {
@@ -121,8 +120,8 @@ void KvService::Admit(std::shared_ptr<const runtime::Request> request, size_t by
   AdmitCall(queue, context_.options, call, bytes, std::move(start));
 }
 
-template <typename runtime::Request>
-void KvService::Read(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asked, const Call& call,
+template <typename Request>
+void KvService::Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
                      const runtime::AdmissionQueue::Turn& turn) {
   if (call->ended()) return turn->Finish(/*is_delivered=*/false);
   call->OnExecute();
@@ -131,9 +130,9 @@ void KvService::Read(const std::shared_ptr<const runtime::Request>& request, con
   if (!context_.prefetcher.Await(*request, answer)) answer();
 }
 
-template <typename runtime::Request>
-void KvService::Answer(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asked,
-                       const Call& call, const runtime::AdmissionQueue::Turn& turn) {
+template <typename Request>
+void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
+                       const runtime::AdmissionQueue::Turn& turn) {
   if (call->ended()) return turn->Finish(/*is_delivered=*/false);
   // Whoever was nobody to an older state may be known by now.
   const kvsm::Asker asker = asked.kind == kvsm::Asker::Kind::kNobody ? context_.access.Of(*call) : asked;
@@ -176,14 +175,14 @@ void KvService::Answer(const std::shared_ptr<const runtime::Request>& request, c
   });
 }
 
-template <typename runtime::Request>
-void KvService::AnswerOnceDrained(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asker,
+template <typename Request>
+void KvService::AnswerOnceDrained(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker,
                                   const Call& call) {
   context_.responses.AwaitConnection(call, [=, this] { Answer(request, asker, call, /*turn=*/nullptr); });
 }
 
-template <typename runtime::Request>
-void KvService::AnswerAtLength(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asker,
+template <typename Request>
+void KvService::AnswerAtLength(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker,
                                const Call& call) {
   const std::shared_ptr<kvsm::Machine>& keys = context_.machine.state();
   // The read pins its revision only once its turn has come. If it then pins too much history, it begins again.

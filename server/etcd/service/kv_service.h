@@ -35,24 +35,22 @@ class KvService {
   void Compact(std::string_view bytes, Call call);
 
   // Answers a read when its turn has come and, unless it is serializable, the state is fresh. `bytes` is its size.
-  template <typename runtime::Request>
-  void Admit(std::shared_ptr<const runtime::Request> request, size_t bytes, bool is_serializable, const Call& call);
+  template <typename Request>
+  void Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call);
   // From the state as it is now. `request`: a RangeRequest, or a TxnRequest that only reads.
-  template <typename runtime::Request>
-  void Read(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asked, const Call& call,
+  template <typename Request>
+  void Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
             const runtime::AdmissionQueue::Turn& turn);
   // The same, once what it looks up is at hand.
-  template <typename runtime::Request>
-  void Answer(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asked, const Call& call,
+  template <typename Request>
+  void Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
               const runtime::AdmissionQueue::Turn& turn);
   // Calls Answer when the client has read enough of its other responses. Meanwhile the read holds no turn.
-  template <typename runtime::Request>
-  void AnswerOnceDrained(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asker,
-                         const Call& call);
+  template <typename Request>
+  void AnswerOnceDrained(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker, const Call& call);
   // Begins a read again that has turned out to be long or large.
-  template <typename runtime::Request>
-  void AnswerAtLength(const std::shared_ptr<const runtime::Request>& request, const kvsm::Asker& asker,
-                      const Call& call);
+  template <typename Request>
+  void AnswerAtLength(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker, const Call& call);
   void Reply(kvsm::Query& query, Draft draft, const Call& call);
   void WriteTxn(const std::shared_ptr<const etcdserverpb::TxnRequest>& request, std::string_view bytes, Call call);
   void Write(kvsm::CommandKind kind, std::string_view bytes, Call call, size_t reply_bytes = 0,

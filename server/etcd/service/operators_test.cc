@@ -43,8 +43,8 @@ class OperatorsTest : public testing::Test {
     etcdserverpb::PutResponse response;
     ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &response).ok());
   }
-  template <typename Response, typename runtime::Request>
-  RpcStatus Ask(uint32_t node, const std::string& method, const runtime::Request& request, Response* response) {
+  template <typename Response, typename Request>
+  RpcStatus Ask(uint32_t node, const std::string& method, const Request& request, Response* response) {
     return cluster.Call(node, "/etcdserverpb." + method, request, response);
   }
   // "1:node1 2:node2 3:node3 4:(learner)".
@@ -68,9 +68,8 @@ class OperatorsTest : public testing::Test {
   }
   const Configuration& ConfigurationOf(uint32_t node) { return cluster.cluster().driver(node).state().configuration(); }
   // Ends the leader at the moment at which it has the change in its table and not in its log's configuration.
-  template <typename runtime::Request>
-  void KillBetween(const std::string& method, const runtime::Request& request,
-                   const std::function<bool()>& is_in_table) {
+  template <typename Request>
+  void KillBetween(const std::string& method, const Request& request, const std::function<bool()>& is_in_table) {
     const Configuration before = ConfigurationOf(leader);
     cluster.Begin(leader, "/etcdserverpb.Cluster/" + method)->Write(request.SerializeAsString());
     ASSERT_TRUE(cluster.clock().RunUntil(is_in_table, 5'000'000));

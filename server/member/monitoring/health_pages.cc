@@ -65,7 +65,7 @@ void HealthPages::TryRead(const std::shared_ptr<std::function<void(bool)>>& wait
     if (answer.status.ok() || !is_electing || services_.figures().is_cut_off) return end(answer.status.ok());
     scheduler_.RunAfter(kReadAgainMicros, lifetime_.Guard([this, waiting, end] { TryRead(waiting, end); }));
   };
-  if (!node_.Read("", runtime::ReadLevel::kLinearizable, lifetime_.Guard(answered)).ok()) end(false);
+  if (!node_.Read("", ReadLevel::kLinearizable, lifetime_.Guard(answered)).ok()) end(false);
 }
 
 void HealthPages::ServeHealth(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {

@@ -168,8 +168,7 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
     if (calling.empty()) return;
     // Other calls may wait for other clients, and any other error is the store's answer.
     if (absl::StartsWith(method, "/etcdserverpb.KV/") || absl::StartsWith(method, "/etcdserverpb.Lease/")) {
-      const bool is_lost =
-          status.code == runtime::RpcCode::kUnavailable || status.code == runtime::RpcCode::kDeadlineExceeded;
+      const bool is_lost = status.code == RpcCode::kUnavailable || status.code == runtime::RpcCode::kDeadlineExceeded;
       CheckCall(world_, server, begun, method, is_lost ? status.text : "");
     }
     judge_.CheckResponseSize(method, status.text, calling.mapped().response.size());
@@ -197,7 +196,7 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
     if (at == calling_.end()) return;
     // Some clients give up without telling the server, which must then end the call by itself.
     if (!world_.faults_on || world_.choices.Below(2) == 0) connections_.Cancel(at->second.call);
-    end({runtime::RpcCode::kDeadlineExceeded, "context deadline exceeded"});
+    end({RpcCode::kDeadlineExceeded, "context deadline exceeded"});
     // The connection may be half open, so the client sometimes reconnects.
     if (world_.choices.Below(4) == 0) connections_.Close(client, server);
   });

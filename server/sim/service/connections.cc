@@ -5,7 +5,7 @@
 
 namespace lockstep::sim {
 
-using runtime::RpcCode;
+using RpcCode;
 
 // ---- Under way.
 

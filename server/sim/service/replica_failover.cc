@@ -20,7 +20,7 @@ void ServiceReplica::CheckOutcomeKnown(const Open& open, const server::RpcStatus
   using kvsm::Error;
   if (status.text.ends_with("use another member")) Exercise(world_, "call sent away");
   if (status.ok() || host_.ended() || open.doubts != CountDoubts()) return;
-  const auto is = [&status](Error error) { return status == runtime::StatusOf(error); };
+  const auto is = [&status](Error error) { return status == server::StatusOf(error); };
   const bool blames_leader = is(Error::kLeaderChanged) || is(Error::kTimeoutDueToLeaderFail);
   if (!blames_leader && !(open.is_applied && is(Error::kTimeout))) return;
   world_.Fail("FailoverProp", host_.node,

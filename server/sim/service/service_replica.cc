@@ -207,7 +207,7 @@ absl::StatusOr<RequestId> ServiceReplica::Propose(runtime::SharedBytes command, 
   return id;
 }
 
-absl::StatusOr<RequestId> ServiceReplica::Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) {
+absl::StatusOr<RequestId> ServiceReplica::Read(std::string query, ReadLevel level, runtime::AnswerDone done) {
   const auto id = std::make_shared<RequestId>(0);
   auto asked =
       driver_->Read(std::move(query), level, [this, id, done = std::move(done)](const runtime::Answer& answer) {

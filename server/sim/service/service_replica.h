@@ -93,7 +93,7 @@ class ServiceReplica final : public Replica,
 
   // runtime::Consensus
   absl::StatusOr<RequestId> Propose(runtime::SharedBytes command, runtime::AnswerDone done) override;
-  absl::StatusOr<RequestId> Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) override;
+  absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, runtime::AnswerDone done) override;
   absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, runtime::AnswerDone done) override;
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, runtime::AnswerDone done) override;
   const State& state() const override { return driver_->state(); }

@@ -58,8 +58,8 @@ class ServiceCluster {
   // A call ends with its node.
   std::shared_ptr<MemoryRpc> Begin(uint32_t number, std::string_view method, RpcMetadata metadata = {});
   // Runs until the call ends, at most so long; how it ended.
-  template <typename Response, typename runtime::Request>
-  RpcStatus Call(uint32_t number, std::string_view method, const runtime::Request& request, Response* response,
+  template <typename Response, typename Request>
+  RpcStatus Call(uint32_t number, std::string_view method, const Request& request, Response* response,
                  int64_t limit_micros = 20'000'000) {
     const std::shared_ptr<MemoryRpc> call = Begin(number, method, metadata);
     call->Write(request.SerializeAsString());

@@ -128,7 +128,7 @@ void Floods::EndPatientCall(const server::RpcStatus& status) {
   CheckMemory();
   // A token lasts for only a few seconds, and a flood on a slow link may cost the leader its place.
   const bool is_lost = status.text.starts_with(kvsm::InfoOf(kvsm::Error::kTooManyRequests).text) ||
-                       status.code == runtime::RpcCode::kResourceExhausted || status.text == "timeout";
+                       status.code == RpcCode::kResourceExhausted || status.text == "timeout";
   if (!is_lost) return;
   const MemoryBudget& memory = *host_.server()->daemon()->client_servers().service().options.memory;
   context_.world.Fail("NoNeedlessRefusal", {host_.number(), 0},

@@ -97,7 +97,7 @@ server::RpcStatus Trial::Ask(const Method& method, const google::protobuf::Messa
     if (!status.has_value() || !NeedsLogin(*status)) break;
     Sleep(context.pace_micros() / 2);
   }
-  return status.value_or(server::RpcStatus{runtime::RpcCode::kAborted, "the run has failed"});
+  return status.value_or(server::RpcStatus{RpcCode::kAborted, "the run has failed"});
 }
 
 std::string Trial::LogIn() {

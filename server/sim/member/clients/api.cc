@@ -13,7 +13,7 @@
 namespace lockstep::sim::member {
 namespace {
 
-using runtime::RpcCode;
+using RpcCode;
 using server::RpcStatus;
 
 constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", "/v3/auth/authenticate"};

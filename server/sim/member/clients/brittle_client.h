@@ -41,7 +41,7 @@ class BrittleClient final : public server::Http2Client {
       if (has_ended) return;
       if (!world.faults_on || !world.Strikes(Fault::kLoss, kBreakPpm)) return handler.OnMessage(message);
       world.Inject(Fault::kLoss, FaultPhase::kOnce, kNoNode);
-      OnEnded({runtime::RpcCode::kUnavailable, "the stream has been reset"});
+      OnEnded({RpcCode::kUnavailable, "the stream has been reset"});
     }
     void OnEnded(const server::RpcStatus& status) override {
       if (!std::exchange(has_ended, true)) handler.OnEnded(status);

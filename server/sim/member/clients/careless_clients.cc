@@ -119,7 +119,7 @@ void CarelessClients::Send(const Host& host) {
 }
 
 void CarelessClients::Check(const Call& call, const server::RpcStatus& status) {
-  if (call.must_be_answered && status.code == runtime::RpcCode::kDeadlineExceeded) {
+  if (call.must_be_answered && status.code == RpcCode::kDeadlineExceeded) {
     Fail("OutcomeKnown", call, "without faults, it gets no response");
   }
   if (call.lacks_permissions && !IsOpenTo(call.method, call.user)) {

@@ -101,7 +101,7 @@ void LockClients::Acquire(Client& client, const Host& host) {
   const auto done = [this, &client](const server::RpcStatus& status, const auto& /*responses*/) {
     if (status.ok()) OnAcquired(client);
     if (!status.ok()) context_.Log(0, absl::StrCat("lease ", client.lease, " does not get the lock: ", status.text));
-    if (status.code != runtime::RpcCode::kDeadlineExceeded) return ActAfter(client, kLockPauseMicros);
+    if (status.code != RpcCode::kDeadlineExceeded) return ActAfter(client, kLockPauseMicros);
     context_.Reach(Goal::kLockRetried);
     ActAfter(client, 0);
   };

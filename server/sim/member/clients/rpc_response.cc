@@ -10,7 +10,7 @@
 namespace lockstep::sim::member {
 namespace {
 
-using runtime::RpcCode;
+using RpcCode;
 using server::RpcStatus;
 
 constexpr int kNormalClosure = 1000;

@@ -68,7 +68,7 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
     };
     server::Settings flags = settings;
     if (mistake == Mistake::kWrongName) flags.name += "x";
-    return runtime::RestoreBackup(process, "backup", open, flags, log, backup.options);
+    return server::RestoreBackup(process, "backup", open, flags, log, backup.options);
   };
   World& world = context_.world;
   context_.Log(server_, "lockstepd restore");

@@ -160,7 +160,7 @@ class MemberSite final : public careless::Site {
       for (const std::string& bytes : response.messages) {
         if (Response message; take != nullptr && message.ParseFromString(bytes)) take(message);
       }
-      const auto status = response.status.value_or(server::RpcStatus{runtime::RpcCode::kDeadlineExceeded, "timeout"});
+      const auto status = response.status.value_or(server::RpcStatus{RpcCode::kDeadlineExceeded, "timeout"});
       if (!method.starts_with("KV")) context_.Log(0, absl::StrCat(method, " ends: ", status.ok() ? "OK" : status.text));
       done({static_cast<absl::StatusCode>(status.code), status.text});
     };

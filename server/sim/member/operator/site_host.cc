@@ -75,7 +75,7 @@ absl::Status SiteHost::Restore(const std::string& backup) {
   };
   absl::Status status = absl::AbortedError("the command has crashed");
   RunCommand([&](Process& process) {
-    const absl::Status result = runtime::RestoreBackup(process, "backup", open, settings(), log_);
+    const absl::Status result = server::RestoreBackup(process, "backup", open, settings(), log_);
     if (!process.is_dead()) status = result;
   });
   return status;
