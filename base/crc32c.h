@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace lockstep::runtime {
+namespace lockstep {
 
 // The checksum of what `crc` is the checksum of, followed by `bytes`. Cost: some GB/s where the processor helps.
 uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes);
@@ -18,6 +18,6 @@ inline uint32_t Crc32c(std::string_view bytes) { return ExtendCrc32c(0, bytes); 
 // The same by tables, on any processor: what ExtendCrc32c falls back to.
 uint32_t ExtendCrc32cPortable(uint32_t crc, std::string_view bytes);
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep
 
 #endif  // LOCKSTEP_BASE_CRC32C_H_

@@ -1,8 +1,8 @@
 // For processors without an instruction of their own for CRC32C.
 #include "base/crc32c.h"
 
-namespace lockstep::runtime {
+namespace lockstep {
 
 uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes) { return ExtendCrc32cPortable(crc, bytes); }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep

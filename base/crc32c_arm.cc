@@ -5,7 +5,7 @@
 
 #include "base/crc32c.h"
 
-namespace lockstep::runtime {
+namespace lockstep {
 namespace {
 
 // This bit equals HWCAP_CRC32, which only the headers of an AArch64 system define.
@@ -32,4 +32,4 @@ uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes) {
   return kHasInstruction ? ExtendByInstruction(crc, bytes) : ExtendCrc32cPortable(crc, bytes);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep

@@ -4,7 +4,7 @@
 
 #include "base/crc32c.h"
 
-namespace lockstep::runtime {
+namespace lockstep {
 namespace {
 
 constexpr uint32_t kPolynomial = 0x82f63b78;  // 0x1edc6f41, least significant bit first.
@@ -48,4 +48,4 @@ uint32_t ExtendCrc32cPortable(uint32_t crc, std::string_view bytes) {
   return ~crc;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep

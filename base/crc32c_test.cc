@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace lockstep::runtime {
+namespace lockstep {
 namespace {
 
 // The definition, one bit at a time.
@@ -57,4 +57,4 @@ RC_GTEST_PROP(Crc32cTest, TheSumOverPartsIsTheSumOverTheWhole, (const std::strin
 }
 
 }  // namespace
-}  // namespace lockstep::runtime
+}  // namespace lockstep

@@ -6,7 +6,7 @@
 
 #include "base/crc32c.h"
 
-namespace lockstep::runtime {
+namespace lockstep {
 namespace {
 
 // The instruction takes three cycles, and one can begin in each: so three parts are summed side by side.
@@ -71,4 +71,4 @@ uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes) {
   return kHasInstruction ? ExtendByInstruction(crc, bytes) : ExtendCrc32cPortable(crc, bytes);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep

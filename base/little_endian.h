@@ -8,7 +8,7 @@
 #include <string>
 #include <type_traits>
 
-namespace lockstep::runtime {
+namespace lockstep {
 
 template <typename Number>
 Number LoadLittle(const char* from) {
@@ -41,6 +41,6 @@ void AppendLittle(std::string& to, Number value) {
   to.append(bytes, sizeof value);
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep
 
 #endif  // LOCKSTEP_BASE_LITTLE_ENDIAN_H_

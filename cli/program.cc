@@ -25,7 +25,7 @@ uint64_t ExecutableFingerprint() {
   uint32_t crc = 0;
   while (file.read(piece.data(), static_cast<std::streamsize>(piece.size())), file.gcount() > 0) {
     const auto count = static_cast<size_t>(file.gcount());
-    crc = runtime::ExtendCrc32c(crc, std::string_view(piece).substr(0, count));
+    crc = ExtendCrc32c(crc, std::string_view(piece).substr(0, count));
     bytes += count;
   }
   return bytes << 32 | crc;

@@ -17,8 +17,8 @@ absl::Status AppendFrame(const proto::Record& record, std::string* to) {
     return absl::InvalidArgumentError(absl::StrCat(bytes, " bytes, more than ", kRecordBytesMax));
   }
   const std::string body = record.SerializeAsString();
-  runtime::AppendLittle(*to, static_cast<uint32_t>(bytes));
-  runtime::AppendLittle(*to, runtime::Crc32c(body));
+  AppendLittle(*to, static_cast<uint32_t>(bytes));
+  AppendLittle(*to, Crc32c(body));
   *to += body;
   return absl::OkStatus();
 }

@@ -44,8 +44,8 @@ absl::StatusOr<bool> Reader::ReadNext(proto::Record* record) {
   if (buffer_.size() < kFrameHeaderBytes) {
     return ErrorHere(absl::StrCat("the file is cut short: expected a record, found ", buffer_.size(), " bytes"));
   }
-  const uint32_t size = runtime::LoadLittle<uint32_t>(&buffer_[0]);
-  const uint32_t checksum = runtime::LoadLittle<uint32_t>(&buffer_[4]);
+  const uint32_t size = LoadLittle<uint32_t>(&buffer_[0]);
+  const uint32_t checksum = LoadLittle<uint32_t>(&buffer_[4]);
   if (size > kRecordBytesMax) {
     return ErrorHere(
         absl::StrCat("a record of ", size, " bytes; expected at most ", kRecordBytesMax, ": the file is damaged"));
@@ -55,7 +55,7 @@ absl::StatusOr<bool> Reader::ReadNext(proto::Record* record) {
     return ErrorHere(
         absl::StrCat("the file is cut short: expected a record of ", size, " bytes, found ", buffer_.size()));
   }
-  if (runtime::Crc32c(buffer_) != checksum) return ErrorHere("the checksum does not match: the file is damaged");
+  if (Crc32c(buffer_) != checksum) return ErrorHere("the checksum does not match: the file is damaged");
   if (!record->ParseFromString(buffer_)) return ErrorHere("expected a Record of trace.proto, found other bytes");
   if (absl::Status status = CheckOrder(*record); !status.ok()) return status;
   return true;

@@ -27,7 +27,7 @@ std::string LittleEndian(uint32_t value) {
 
 // A frame as format.h describes it.
 std::string Frame(const std::string& body) {
-  return LittleEndian(static_cast<uint32_t>(body.size())) + LittleEndian(runtime::Crc32c(body)) + body;
+  return LittleEndian(static_cast<uint32_t>(body.size())) + LittleEndian(Crc32c(body)) + body;
 }
 
 std::string FirstLine() { return absl::StrCat(std::string(kMagic), kFormatVersion, "\n"); }

@@ -63,7 +63,7 @@ bool IsRecording(const std::string& path) {
 bool HasWrongLength(std::string_view rest, uint32_t checksum) {
   uint32_t crc = 0;
   for (const char& byte : rest) {
-    crc = runtime::ExtendCrc32c(crc, {&byte, 1});
+    crc = ExtendCrc32c(crc, {&byte, 1});
     if (crc == checksum) return true;
   }
   return false;
@@ -109,14 +109,14 @@ absl::StatusOr<bool> RecordingReader::ReadHere(proto::Record* record) {
     wants_header_ = true;
   }
   if (head.size() < kFrameHeaderBytes) return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is truncated"));
-  const uint32_t size = runtime::LoadLittle<uint32_t>(&head[0]);
+  const uint32_t size = LoadLittle<uint32_t>(&head[0]);
   if (size > kRecordBytesMax) return Damage(absl::StrCat("a record of ", size, " bytes"));
   const std::string body = Read(size);
-  if (body.size() < size && HasWrongLength(body, runtime::LoadLittle<uint32_t>(&head[4]))) {
+  if (body.size() < size && HasWrongLength(body, LoadLittle<uint32_t>(&head[4]))) {
     return Damage("the record's length is wrong");
   }
   if (body.size() < size) return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is truncated"));
-  if (runtime::Crc32c(body) != runtime::LoadLittle<uint32_t>(&head[4])) return Damage("the checksum does not match");
+  if (Crc32c(body) != LoadLittle<uint32_t>(&head[4])) return Damage("the checksum does not match");
   if (!record->ParseFromString(body)) return Damage("expected a Record of trace.proto, found other bytes");
   if (wants_header_ != record->has_header() || (record->has_header() && !record->header().has_recording())) {
     return Damage(wants_header_ ? "expected the header of a recording" : "a second header");

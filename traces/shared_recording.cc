@@ -106,10 +106,10 @@ class Extractor {
       const std::string head = ReadAt(in, offset, kFrameHeaderBytes);
       if (head.size() < kFrameHeaderBytes) return std::nullopt;
       if (kSharedRecordingLine.starts_with(head)) return FindRingFile(in, offset);
-      const auto size = runtime::LoadLittle<uint32_t>(head.data());
+      const auto size = LoadLittle<uint32_t>(head.data());
       const std::string entries = ReadAt(in, offset + head.size(), size <= kSharedFrameBytesMax ? size : 0);
       const bool is_whole = entries.size() == size;
-      const bool is_intact = is_whole && runtime::Crc32c(entries) == runtime::LoadLittle<uint32_t>(head.data() + 4);
+      const bool is_intact = is_whole && Crc32c(entries) == LoadLittle<uint32_t>(head.data() + 4);
       if (is_intact && ReadEntries(entries)) {
         offset += head.size() + size;
         continue;
@@ -119,7 +119,7 @@ class Extractor {
           !is_intact &&
           ((!is_whole && size <= kSharedFrameBytesMax) ||
            FindRingFile(in, offset).value_or(UINT64_MAX) < offset + head.size() + entries.size()) &&
-          !HasWrongLength(entries, runtime::LoadLittle<uint32_t>(head.data() + 4));
+          !HasWrongLength(entries, LoadLittle<uint32_t>(head.data() + 4));
       Damage(path, offset,
              is_intact      ? "a frame has an entry that is not valid"
              : is_truncated ? "the file is truncated, as after a crash"
@@ -179,9 +179,9 @@ class Extractor {
     if (bytes.size() != 3 * sizeof(uint64_t)) return false;
     if (!is_replayable_ || step != step_ || !inputs_.has_inputs()) return true;
     proto::Inputs& inputs = *inputs_.mutable_inputs();
-    inputs.set_wall_millis(static_cast<int64_t>(runtime::LoadLittle<uint64_t>(bytes.data())));
-    inputs.set_digest_high(runtime::LoadLittle<uint64_t>(bytes.data() + 8));
-    inputs.set_digest_low(runtime::LoadLittle<uint64_t>(bytes.data() + 16));
+    inputs.set_wall_millis(static_cast<int64_t>(LoadLittle<uint64_t>(bytes.data())));
+    inputs.set_digest_high(LoadLittle<uint64_t>(bytes.data() + 8));
+    inputs.set_digest_low(LoadLittle<uint64_t>(bytes.data() + 16));
     EndInputs();
     return true;
   }

@@ -196,9 +196,7 @@ const char* Inconsistency(const ShardResult& result) {
   return nullptr;
 }
 
-std::string ChecksumOf(std::string_view body) {
-  return absl::StrCat(absl::Hex(runtime::Crc32c(body), absl::kZeroPad8));
-}
+std::string ChecksumOf(std::string_view body) { return absl::StrCat(absl::Hex(Crc32c(body), absl::kZeroPad8)); }
 
 absl::Status Damaged(const std::string& reason) {
   return absl::InvalidArgumentError(absl::StrCat("the result file is damaged: ", reason));

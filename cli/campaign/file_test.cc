@@ -28,7 +28,7 @@ constexpr char kVersion1Body[] =
     "\n";
 
 std::string FileWithBody(const std::string& body) {
-  return absl::StrCat("lockstep-result 1 ", absl::Hex(runtime::Crc32c(body), absl::kZeroPad8), "\n", body);
+  return absl::StrCat("lockstep-result 1 ", absl::Hex(Crc32c(body), absl::kZeroPad8), "\n", body);
 }
 
 std::string DecodingError(const std::string& bytes) { return std::string(DecodeResult(bytes).status().message()); }

@@ -154,7 +154,7 @@ bool AdapterNode::Exchange(const Words& words) {
     return false;
   }
   const std::string_view text = output_text_ = *response;
-  world_.digest.Add(uint64_t{runtime::Crc32c(input_)} << 32 | runtime::Crc32c(text));
+  world_.digest.Add(uint64_t{Crc32c(input_)} << 32 | Crc32c(text));
   around_.output_bytes += text.size();
   if (around_.output_bytes > kRunOutputBytesMax || world_.step > kRunStepsMax ||
       world_.queue.size() > kQueuedEventsMax) {

@@ -60,7 +60,7 @@ void Lanes::Report(const Span& span, FaultPhase phase, SpanId id) {
   if (world_.over || world_.failed()) return;
   if (phase != FaultPhase::kEnd && span.kind != Kind::kFault) ++world_.counters.activities;
   world_.digest.Add(static_cast<uint64_t>(world_.now));
-  if (digests_logs_ || span.kind != Kind::kLog) world_.digest.Add(runtime::Crc32c(span.text));
+  if (digests_logs_ || span.kind != Kind::kLog) world_.digest.Add(Crc32c(span.text));
   if (world_.observer == nullptr) return;
   world_.observer->OnActivity({world_.now, span.kind, phase, id, span.lane.server, span.lane.name, span.text});
 }

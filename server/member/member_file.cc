@@ -60,7 +60,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
     if (json.contains(kChecksumKey)) {
       const Json checksum = json.at(kChecksumKey);
       json.erase(kChecksumKey);
-      if (checksum != runtime::Crc32c(json.dump())) return damaged("its checksum does not match");
+      if (checksum != Crc32c(json.dump())) return damaged("its checksum does not match");
     }
     MemberRecord record;
     record.has_znodes = json.contains(kClusterKeyWithZnodes);
@@ -105,7 +105,7 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
   if (record.was_forced) json["forced"] = true;
   if (record.has_users) json["has_users"] = true;
   if (record.has_log) json["has_log"] = true;
-  json[kChecksumKey] = runtime::Crc32c(json.dump());
+  json[kChecksumKey] = Crc32c(json.dump());
   return env.WriteFile(folder, kName, json.dump(2) + "\n");
 }
 

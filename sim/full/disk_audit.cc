@@ -116,7 +116,7 @@ std::string LogAudit::CompareData(Index index) const {
   if (!entry.outside) return "";
   const std::string path = "data/" + runtime::DataFileName({index, entry.meta.term});
   const std::optional<std::string> content = disk_.DurableContent(path);
-  if (content.has_value() && content->size() == entry.meta.bytes && runtime::Crc32c(*content) == entry.payload_crc) {
+  if (content.has_value() && content->size() == entry.meta.bytes && Crc32c(*content) == entry.payload_crc) {
     return "";
   }
   return absl::StrCat("entry ", index, " is taken for durable; its data in ", path, " is not there or is other");

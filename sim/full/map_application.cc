@@ -179,7 +179,7 @@ uint64_t HashOf(runtime::StateMachine& machine) {
   while (true) {
     const auto piece = source->Read(1 << 16);
     if (!piece.ok() || piece->empty()) break;
-    crc = runtime::ExtendCrc32c(crc, *piece);
+    crc = ExtendCrc32c(crc, *piece);
     bytes += piece->size();
   }
   return bytes << 32 | crc;

@@ -134,7 +134,7 @@ size_t StackNode::Machine::ApplyAndCheck(std::span<const runtime::Command> comma
   }
   for (size_t i = 0; i < applied && !node_.muted(); ++i) {
     const runtime::Command& command = commands[i];
-    const uint64_t payload = uint64_t{1} << 32 | runtime::Crc32c(command.bytes);
+    const uint64_t payload = uint64_t{1} << 32 | Crc32c(command.bytes);
     const uint64_t operation = node_.replica_->Executed(command, replies[first + i]);
     if (operation != 0 && world.scenario.by_client) node_.checks_.outcomes.OnApplied(operation);
     if (world.scenario.fault_ppm[Fault::kClientRestart] != 0 && EndsSession(command.bytes)) {

@@ -162,8 +162,7 @@ void ModelJudge::Consider(Exchange& question) {
 
 void ModelJudge::Note(uint32_t client, const Exchange& exchange, Answer answer, uint64_t result, NodeId node) {
   const std::string_view text = result == 0 ? std::string_view() : answers_[result - 1];
-  world_.digest.Add(uint64_t{0xc1} << 56 | uint64_t{client} << 40 | static_cast<uint64_t>(answer) << 32 |
-                    runtime::Crc32c(text));
+  world_.digest.Add(uint64_t{0xc1} << 56 | uint64_t{client} << 40 | static_cast<uint64_t>(answer) << 32 | Crc32c(text));
   if (world_.observer == nullptr) return;
   std::string words = Describe(exchange.operation);
   if (!text.empty()) absl::StrAppend(&words, ": ", Printable(text));
@@ -183,13 +182,13 @@ void ModelJudge::Note(uint32_t client, const Exchange& exchange, Answer answer, 
 
 std::string ModelJudge::EncodePlain(Payload payload) {
   std::string bytes;
-  runtime::AppendLittle(bytes, payload);
+  AppendLittle(bytes, payload);
   return bytes + exchanges_[payload - 1].operation.bytes;
 }
 
 Payload ModelJudge::TakeNumber(std::string_view& command) {
   LOCKSTEP_CHECK(command.size() >= sizeof(Payload));
-  const auto number = runtime::LoadLittle<Payload>(command.data());
+  const auto number = LoadLittle<Payload>(command.data());
   command.remove_prefix(sizeof(Payload));
   return number;
 }
@@ -221,7 +220,7 @@ void ModelJudge::ApplyFirst(NodeId node, const Carried& carried, Exchange& excha
   exchange.carried = carried;
   exchange.node = node;
   last_ = carried.number;
-  world_.digest.Add(carried.command.index << 32 | runtime::Crc32c(carried.reply));
+  world_.digest.Add(carried.command.index << 32 | Crc32c(carried.reply));
   world_.digest.Add(carried.state.value_or(0));
   if (!world_.checks.history) return;
   if (exchange.refused) {

@@ -41,7 +41,7 @@ Frame TakeFrame(std::string_view& input) {
   std::string payload = TakeBytes(input, static_cast<uint8_t>(sizes[2]));
   // The header of a message with a payload ends in the payload's checksum.
   if (!payload.empty() && header.size() >= sizeof(uint32_t)) {
-    runtime::StoreLittle(&header[header.size() - sizeof(uint32_t)], runtime::Crc32c(payload));
+    StoreLittle(&header[header.size() - sizeof(uint32_t)], Crc32c(payload));
   }
   return {static_cast<FrameKind>(sizes[0]), SharedBytes(std::move(header)), SharedBytes(std::move(payload))};
 }

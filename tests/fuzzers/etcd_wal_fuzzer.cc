@@ -46,12 +46,12 @@ std::string ToFile(std::string_view records) {
     record.set_type(records[0]);
     record.set_data(std::string(records.substr(2, static_cast<uint8_t>(records[1]))));
     records.remove_prefix(2 + record.data().size());
-    crc = runtime::ExtendCrc32c(crc, record.data());
+    crc = ExtendCrc32c(crc, record.data());
     record.set_crc(crc);
     const std::string bytes = record.SerializeAsString();
     // Records are padded to a multiple of eight bytes. The top byte of the length field encodes the padding's size.
     const uint64_t padding = (8 - bytes.size() % 8) % 8;
-    runtime::AppendLittle(file, uint64_t{bytes.size()} | (padding == 0 ? 0 : (0x80 | padding) << 56));
+    AppendLittle(file, uint64_t{bytes.size()} | (padding == 0 ? 0 : (0x80 | padding) << 56));
     file.append(bytes).append(padding, '\0');
   }
   return file;

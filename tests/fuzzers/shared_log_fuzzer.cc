@@ -24,10 +24,7 @@ namespace lockstep::tests {
 namespace {
 
 namespace format = runtime::shared_log;
-using runtime::Crc32c;
-using runtime::LoadLittle;
 using runtime::SharedLog;
-using runtime::StoreLittle;
 
 constexpr size_t kSegmentBytes = 4096;
 constexpr uint32_t kSegmentsMax = 8;
@@ -76,9 +73,9 @@ void CorrectChecksums(std::string& segment, uint32_t number, uint32_t& chain) {
     StoreLittle(&segment[at + 4], chain);
     StoreLittle(&segment[at + 20], Crc32c(bytes.substr(heads, heads_end - heads)));
     std::string covered;
-    runtime::AppendLittle(covered, uint64_t{number} << 32 | at);
+    AppendLittle(covered, uint64_t{number} << 32 | at);
     covered += bytes.substr(at + 4, format::kFrameHeaderBytes - 4);
-    chain = runtime::ExtendCrc32c(LoadLittle<uint32_t>(&segment[12]), covered);
+    chain = ExtendCrc32c(LoadLittle<uint32_t>(&segment[12]), covered);
     StoreLittle(&segment[at], chain);
     at += frame_bytes;
   }

@@ -33,7 +33,7 @@ bool Recovery::TryObjectLimit() {
   const auto group = std::ranges::find_if(groups, &GroupRecord::stores_objects);
   if (group == groups.end()) return true;
   const std::string data = "trial";
-  context_.object_values[{data.size(), runtime::Crc32c(data)}] = 0;
+  context_.object_values[{data.size(), Crc32c(data)}] = 0;
   ClientProcess process(context_, context_.tuning.caller);
   const auto put = [&](uint64_t number, absl::StatusCode expected) {
     const std::string key = absl::StrCat("trial", number);

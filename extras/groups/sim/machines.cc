@@ -107,7 +107,7 @@ class MonitoredMachine final : public CheckedMachine, private runtime::Forwardin
     }
     GroupChecks& checks = group_.lineages[group_.replicas[id_].lineage];
     for (const runtime::Command& command : commands.first(applied)) {
-      const uint64_t payload = uint64_t{1} << 32 | runtime::Crc32c(command.bytes);
+      const uint64_t payload = uint64_t{1} << 32 | Crc32c(command.bytes);
       checks.monitor.AppliedCommand(world.step, id_, command.index, payload, /*operation=*/0);
     }
     checks.Report(world);

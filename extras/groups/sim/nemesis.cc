@@ -46,8 +46,8 @@ bool IsLogDamageVisible(const Context& context, const Host& host, const runtime:
 // Returns true if `segment` has the seal of a batch that ends at `end`.
 bool HasSeal(std::string_view segment, runtime::LogAddress end) {
   for (size_t at = 0; at + runtime::kSectorBytes <= segment.size(); at += runtime::kSectorBytes) {
-    if (segment.substr(at + 4, 4) == "SEAL" && runtime::LoadLittle<uint32_t>(&segment[at + 8]) == end.segment &&
-        runtime::LoadLittle<uint32_t>(&segment[at + 24]) == end.offset) {
+    if (segment.substr(at + 4, 4) == "SEAL" && LoadLittle<uint32_t>(&segment[at + 8]) == end.segment &&
+        LoadLittle<uint32_t>(&segment[at + 24]) == end.offset) {
       return true;
     }
   }

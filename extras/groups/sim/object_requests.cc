@@ -22,8 +22,8 @@ const ObjectRequests::Content& ObjectRequests::MakeContent(const Operation& oper
       bytes.push_back(static_cast<char>(random.Below(256)));
     }
   }
-  context_.object_values[{bytes.size(), runtime::Crc32c(bytes)}] = command.argument;
-  Content& content = contents_[{bytes.size(), runtime::Crc32c(bytes)}];
+  context_.object_values[{bytes.size(), Crc32c(bytes)}] = command.argument;
+  Content& content = contents_[{bytes.size(), Crc32c(bytes)}];
   content = {operation.group().id, KeyName(command.key), command.argument, std::move(bytes)};
   return content;
 }

@@ -22,7 +22,7 @@ constexpr size_t kRoundsMax = 4;
 
 bool ContainsEntry(std::string_view bytes, const runtime::DataReference& entry) {
   for (size_t at = 0; at + entry.bytes <= bytes.size(); ++at) {
-    if (runtime::Crc32c(bytes.substr(at, entry.bytes)) == entry.crc32c) return true;
+    if (Crc32c(bytes.substr(at, entry.bytes)) == entry.crc32c) return true;
   }
   return false;
 }

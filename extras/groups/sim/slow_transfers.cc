@@ -52,7 +52,7 @@ bool Recovery::TransferOverSlowLinks() {
   ClientProcess process(context_, context_.tuning.caller);
   const client::ObjectCaller writer(process.caller(), {.chunk_bytes = link_bytes / 2, .window_chunks = 16});
   const std::string large(kObjectTimeouts * link_bytes, 'x');
-  context_.object_values[{large.size(), runtime::Crc32c(large)}] = 0;  // A later backup may contain the object.
+  context_.object_values[{large.size(), Crc32c(large)}] = 0;  // A later backup may contain the object.
   for (const GroupRecord* group : groups) {
     ++pending;
     writer.Put(group->id, kLargeKey, large, nullptr,

@@ -15,7 +15,7 @@ constexpr size_t kDepthMax = 64;
 
 template <typename Number>
 Number At(std::string_view bytes, size_t offset) {
-  return runtime::LoadLittle<Number>(bytes.data() + offset);
+  return LoadLittle<Number>(bytes.data() + offset);
 }
 
 // Returns the page size from the header page at offset `at`, or 0 if there is no valid header.

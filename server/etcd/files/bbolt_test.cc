@@ -121,30 +121,30 @@ TEST(BboltTest, EachKindOfDamageIsReported) {
   EXPECT_EQ(DamageOf(whole.substr(0, page(8))),
             "page 8: the file ends here, of " + std::to_string(whole.size() / kBboltPageBytes) + " pages");
   file = whole;
-  runtime::StoreLittle<uint64_t>(&file[page(leaf)], leaf + 1);
+  StoreLittle<uint64_t>(&file[page(leaf)], leaf + 1);
   EXPECT_EQ(DamageOf(file), "page 4: the page header has the wrong page number");
   file = whole;
-  runtime::StoreLittle<uint16_t>(&file[page(leaf) + 8], 16);
+  StoreLittle<uint16_t>(&file[page(leaf) + 8], 16);
   EXPECT_EQ(DamageOf(file), "page 4: neither a leaf nor a branch");
   file = whole;
-  runtime::StoreLittle<uint16_t>(&file[page(leaf) + 10], 9999);
+  StoreLittle<uint16_t>(&file[page(leaf) + 10], 9999);
   EXPECT_EQ(DamageOf(file), "page 4: the entry count exceeds the size of the page");
   file = whole;
-  runtime::StoreLittle<uint32_t>(&file[page(leaf) + 12], 9999);
+  StoreLittle<uint32_t>(&file[page(leaf) + 12], 9999);
   EXPECT_EQ(DamageOf(file), "page 4: the node extends past the end of the file");
   file = whole;
-  runtime::StoreLittle<uint32_t>(&file[page(leaf) + 16 + 12], 9999);
+  StoreLittle<uint32_t>(&file[page(leaf) + 16 + 12], 9999);
   EXPECT_EQ(DamageOf(file), "page 4: entry 0 extends past the end of the page");
   file = whole;
-  file[page(leaf) + 16 + runtime::LoadLittle<uint32_t>(&whole[page(leaf) + 16 + 4])] = '9';
+  file[page(leaf) + 16 + LoadLittle<uint32_t>(&whole[page(leaf) + 16 + 4])] = '9';
   EXPECT_EQ(DamageOf(file), "page 4: entry 1 is out of order");
 
   // The file's last page is the root of the B+tree, a branch page. Make it its own child, which creates a cycle.
   const uint64_t branch = whole.size() / kBboltPageBytes - 1;
   file = whole;
-  runtime::StoreLittle<uint64_t>(&file[page(branch) + 16 + 8], branch);
+  StoreLittle<uint64_t>(&file[page(branch) + 16 + 8], branch);
   EXPECT_EQ(DamageOf(file), "page " + std::to_string(branch) + ": the tree has a cycle");
-  runtime::StoreLittle<uint64_t>(&file[page(branch) + 16 + 8], 1 << 20);
+  StoreLittle<uint64_t>(&file[page(branch) + 16 + 8], 1 << 20);
   EXPECT_EQ(DamageOf(file), "page 1048576: the page is referenced but does not exist");
 }
 

@@ -15,10 +15,10 @@ uint64_t PagesOf(size_t entries, size_t bytes) {
 }
 
 void AppendPageHead(std::string& to, uint64_t page, uint16_t kind, size_t entries, uint64_t pages) {
-  runtime::AppendLittle(to, page);
-  runtime::AppendLittle(to, kind);
-  runtime::AppendLittle(to, static_cast<uint16_t>(entries));
-  runtime::AppendLittle(to, static_cast<uint32_t>(pages - 1));
+  AppendLittle(to, page);
+  AppendLittle(to, kind);
+  AppendLittle(to, static_cast<uint16_t>(entries));
+  AppendLittle(to, static_cast<uint32_t>(pages - 1));
 }
 
 // Pads the node that starts at `begin` to a whole number of pages.
@@ -34,17 +34,17 @@ std::string BboltHeaders(uint64_t root, uint64_t pages) {
     const size_t begin = front.size();
     AppendPageHead(front, page, bbolt::kHeader, 0, 1);
     std::string header;
-    runtime::AppendLittle(header, bbolt::kMagic);
-    runtime::AppendLittle(header, bbolt::kVersion);
-    runtime::AppendLittle(header, static_cast<uint32_t>(kBboltPageBytes));
-    runtime::AppendLittle(header, uint32_t{0});
-    runtime::AppendLittle(header, root);
-    runtime::AppendLittle(header, uint64_t{0});
-    runtime::AppendLittle(header, kBboltFirstPage - 1);
-    runtime::AppendLittle(header, pages);
-    runtime::AppendLittle(header, page);  // The page number doubles as the transaction id.
+    AppendLittle(header, bbolt::kMagic);
+    AppendLittle(header, bbolt::kVersion);
+    AppendLittle(header, static_cast<uint32_t>(kBboltPageBytes));
+    AppendLittle(header, uint32_t{0});
+    AppendLittle(header, root);
+    AppendLittle(header, uint64_t{0});
+    AppendLittle(header, kBboltFirstPage - 1);
+    AppendLittle(header, pages);
+    AppendLittle(header, page);  // The page number doubles as the transaction id.
     front += header;
-    runtime::AppendLittle(front, bbolt::SumOf(header));
+    AppendLittle(front, bbolt::SumOf(header));
     Pad(front, begin);
   }
   const size_t begin = front.size();
@@ -55,8 +55,8 @@ std::string BboltHeaders(uint64_t root, uint64_t pages) {
 
 std::string BboltBucket(uint64_t root) {
   std::string bucket;
-  runtime::AppendLittle(bucket, root);
-  runtime::AppendLittle(bucket, uint64_t{0});
+  AppendLittle(bucket, root);
+  AppendLittle(bucket, uint64_t{0});
   if (root == 0) AppendPageHead(bucket, 0, bbolt::kLeaf, 0, 1);
   return bucket;
 }
@@ -135,10 +135,10 @@ void BboltTree::EndLeaf(std::string& file) {
   AppendPageHead(file, levels_[0][leaf_++].page, bbolt::kLeaf, sizes_.size(), PagesOf(sizes_.size(), data_.size()));
   size_t offset = sizes_.size() * kEntryBytes;
   for (const Sizes& sizes : sizes_) {
-    runtime::AppendLittle(file, of_buckets_ ? bbolt::kIsBucket : uint32_t{0});
-    runtime::AppendLittle(file, static_cast<uint32_t>(offset));
-    runtime::AppendLittle(file, sizes.key);
-    runtime::AppendLittle(file, sizes.value);
+    AppendLittle(file, of_buckets_ ? bbolt::kIsBucket : uint32_t{0});
+    AppendLittle(file, static_cast<uint32_t>(offset));
+    AppendLittle(file, sizes.key);
+    AppendLittle(file, sizes.value);
     offset += sizes.key + sizes.value;
     offset -= kEntryBytes;
   }
@@ -155,9 +155,9 @@ void BboltTree::AppendBranch(const Level& children, uint64_t page, size_t begin,
   AppendPageHead(file, page, bbolt::kBranch, end - begin, PagesOf(end - begin, key_bytes));
   size_t offset = (end - begin) * kEntryBytes;
   for (size_t i = begin; i < end; ++i) {
-    runtime::AppendLittle(file, static_cast<uint32_t>(offset));
-    runtime::AppendLittle(file, static_cast<uint32_t>(children[i].first_key.size()));
-    runtime::AppendLittle(file, children[i].page);
+    AppendLittle(file, static_cast<uint32_t>(offset));
+    AppendLittle(file, static_cast<uint32_t>(children[i].first_key.size()));
+    AppendLittle(file, children[i].page);
     offset += children[i].first_key.size();
     offset -= kEntryBytes;
   }

@@ -223,7 +223,7 @@ TEST(EtcdFilesTest, LeasesKeepTheirRemainingTime) {
 // ---- Reading etcd's write-ahead log.
 
 std::string Record(int64_t type, const std::string& data, uint32_t& crc) {
-  if (type != 4) crc = runtime::ExtendCrc32c(crc, data);
+  if (type != 4) crc = ExtendCrc32c(crc, data);
   runtime::proto::EtcdLogRecord record;
   record.set_type(type);
   record.set_crc(crc);
@@ -233,7 +233,7 @@ std::string Record(int64_t type, const std::string& data, uint32_t& crc) {
   const uint64_t padding = (8 - size % 8) % 8;
   bytes.resize(size + padding);
   std::string whole;
-  runtime::AppendLittle(whole, padding == 0 ? size : size | (0x80 | padding) << 56);
+  AppendLittle(whole, padding == 0 ? size : size | (0x80 | padding) << 56);
   return whole + bytes;
 }
 

@@ -36,7 +36,7 @@ bool HoldsRecord(std::string_view bytes) {
   // A value may look like many records, so the bytes that are parsed have a bound.
   uint64_t budget = 4 * bytes.size();
   for (; bytes.size() > kLengthBytes; bytes.remove_prefix(kLengthBytes)) {
-    const uint64_t size = runtime::LoadLittle<uint64_t>(bytes.data()) & 0xffffffffffffff;
+    const uint64_t size = LoadLittle<uint64_t>(bytes.data()) & 0xffffffffffffff;
     if (size == 0 || size > std::min({bytes.size() - kLengthBytes, kRecordBytesMax, budget})) continue;
     budget -= size;
     runtime::proto::EtcdLogRecord record;
@@ -60,7 +60,7 @@ std::optional<uint64_t> EtcdLog::FirstIndexOf(std::string_view name) {
 
 absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool is_last) {
   for (size_t at = 0; bytes.size() - at >= kLengthBytes;) {
-    const auto length = runtime::LoadLittle<uint64_t>(bytes.data() + at);
+    const auto length = LoadLittle<uint64_t>(bytes.data() + at);
     const uint64_t size = length & 0xffffffffffffff;
     const uint64_t padding = length >> 63 == 0 ? 0 : length >> 56 & 7;
     const std::string_view rest = bytes.substr(at + kLengthBytes);
@@ -78,7 +78,7 @@ absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool i
     }
     runtime::proto::EtcdLogRecord record;
     const bool is_one = size <= kRecordBytesMax && record.ParseFromArray(rest.data(), static_cast<int>(size));
-    const uint32_t crc = record.type() == kCrcType ? record.crc() : runtime::ExtendCrc32c(crc_, record.data());
+    const uint32_t crc = record.type() == kCrcType ? record.crc() : ExtendCrc32c(crc_, record.data());
     if (!is_one || crc != record.crc()) {
       if (is_last && IsTorn(rest.substr(0, size + padding), at + kLengthBytes)) return end_here();
       return damaged("a record is corrupt");

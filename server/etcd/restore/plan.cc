@@ -19,7 +19,7 @@ constexpr int kFormat = 1;
 // A plan with `recovery_millis` has this format, because earlier releases would install it without a raise.
 constexpr int kFormatWithRaise = 2;
 
-std::string ChecksumLine(std::string_view text) { return absl::StrFormat("crc32c %08x\n", runtime::Crc32c(text)); }
+std::string ChecksumLine(std::string_view text) { return absl::StrFormat("crc32c %08x\n", Crc32c(text)); }
 
 }  // namespace
 

@@ -102,7 +102,7 @@ class OperatorsTest : public testing::Test {
     if (BboltReader::IsOne(backup)) {
       source = *EtcdState::Open(std::move(backup));
     } else {
-      backup.resize(runtime::LoadLittle<uint64_t>(backup.data() + backup.size() - sizeof(uint64_t)));
+      backup.resize(LoadLittle<uint64_t>(backup.data() + backup.size() - sizeof(uint64_t)));
       source = std::make_unique<runtime::TextSource>(std::move(backup));
     }
     kvsm::ImageReader reader(std::make_unique<kvsm::MemoryEngine>());

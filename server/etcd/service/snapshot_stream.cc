@@ -154,7 +154,7 @@ class SnapshotStream final : public RpcStream {
   // An image's last block ends with the image's size.
   void SendSize() {
     std::string tail((kBackupBlockBytes - (sent_ + sizeof sent_) % kBackupBlockBytes) % kBackupBlockBytes, '\0');
-    runtime::AppendLittle(tail, sent_);
+    AppendLittle(tail, sent_);
     Sum(tail);
     SendPiece(tail, EVP_MAX_MD_SIZE);
   }

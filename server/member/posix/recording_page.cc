@@ -76,7 +76,7 @@ bool RecordingPage::MayHaveAnswers(const std::string& path, bool is_new_download
   std::ifstream file(path, std::ios::binary);
   if (!file.seekg(static_cast<std::streamoff>(scanned_bytes_))) return true;
   for (std::array<char, traces::kFrameHeaderBytes> head{}; file.read(head.data(), head.size());) {
-    const auto bytes = runtime::LoadLittle<uint32_t>(head.data());
+    const auto bytes = LoadLittle<uint32_t>(head.data());
     const int tag = file.peek();
     if (tag == kAnswersTag || bytes > traces::kRecordBytesMax) return true;
     if (tag == std::ifstream::traits_type::eof()) break;

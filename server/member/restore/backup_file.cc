@@ -111,7 +111,7 @@ absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ReadBackup(const std::s
   const uint64_t size_at = input.size - sizeof(uint64_t);
   const auto size = ReadRange(input, size_at, sizeof(uint64_t));
   if (!size.ok()) return size.status();
-  input.size = runtime::LoadLittle<uint64_t>(size->data());
+  input.size = LoadLittle<uint64_t>(size->data());
   if (input.size > size_at) return unknown;
   return std::make_unique<InputSource>(Reporting(std::move(input), "reading the backup", 1, context.progress));
 }

@@ -11,8 +11,8 @@ int main() {
   for (size_t offset = 0; offset < 9; ++offset) {
     for (size_t size = 0; offset + size <= bytes.size(); ++size) {
       const std::string_view part = std::string_view(bytes).substr(offset, size);
-      if (runtime::ExtendCrc32c(size, part) != runtime::ExtendCrc32cPortable(size, part)) return 1;
+      if (ExtendCrc32c(size, part) != ExtendCrc32cPortable(size, part)) return 1;
     }
   }
-  return runtime::Crc32c("123456789") == 0xe3069283 ? 0 : 1;
+  return Crc32c("123456789") == 0xe3069283 ? 0 : 1;
 }

@@ -15,7 +15,7 @@ runtime::Fault KernelFaults::operator()(std::string_view call, const std::string
   if (!on_) return {};
   const std::string place = std::string(call) + " " + path.substr(path.rfind('/') + 1);
   const uint64_t count = counts_[place]++;
-  const uint64_t where = runtime::Crc32c(place);
+  const uint64_t where = Crc32c(place);
   for (size_t i = 0; i < faults_.size(); ++i) {
     const CallFault& fault = faults_[i];
     if (!fault.calls.contains(call)) continue;

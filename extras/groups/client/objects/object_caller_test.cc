@@ -55,7 +55,7 @@ class ModelGroup final : public ObjectChannel {
     const std::string key(request.key);
     switch (request.kind) {
       case RequestKind::kChunk:
-        EXPECT_EQ(runtime::Crc32c(request.bytes), request.crc32c);
+        EXPECT_EQ(Crc32c(request.bytes), request.crc32c);
         uploads[request.id][request.offset] = request.bytes;
         return Replied(absl::OkStatus());
       case RequestKind::kCommit:
@@ -83,7 +83,7 @@ class ModelGroup final : public ObjectChannel {
 
  private:
   Answer Create(const ObjectRequest& request, std::string bytes) {
-    EXPECT_EQ(runtime::Crc32c(bytes), request.crc32c);
+    EXPECT_EQ(Crc32c(bytes), request.crc32c);
     const ObjectInfo info{std::string(request.key), ++last_version_, bytes.size(), request.crc32c};
     objects[info.key] = {info, std::move(bytes)};
     return Replied(format::EncodeInfoReply(info));
@@ -106,7 +106,7 @@ class ModelGroup final : public ObjectChannel {
     if (request.id != 0 && request.id != info.version) return Replied(absl::FailedPreconditionError("version"));
     if (request.offset > bytes.size()) return Replied(absl::OutOfRangeError("offset"));
     const std::string part = bytes.substr(request.offset, request.length);
-    return Replied(format::EncodeReadReplyHeader(info, runtime::Crc32c(part)) + part);
+    return Replied(format::EncodeReadReplyHeader(info, Crc32c(part)) + part);
   }
 
   runtime::MemoryClock& clock_;

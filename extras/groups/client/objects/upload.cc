@@ -80,7 +80,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
                                                          " chunks of ", chunk_bytes, " bytes; raise `chunk_bytes`"));
       return;
     }
-    const uint32_t crc32c = runtime::Crc32c(data);
+    const uint32_t crc32c = Crc32c(data);
     crc32c_ = format::CombineCrc32c(crc32c_, crc32c, count);
     command.resize(header_bytes + count);
     command.replace(0, header_bytes, format::EncodeChunk(id_, sent_bytes_, crc32c, ""));
@@ -139,7 +139,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
 }  // namespace
 
 void PutSmall(const Target& target, std::string_view bytes, ObjectProgress progress, ObjectCaller::WriteDone done) {
-  target.Call(ObjectChannel::Route::kCommand, format::EncodePut(target.key, runtime::Crc32c(bytes), bytes),
+  target.Call(ObjectChannel::Route::kCommand, format::EncodePut(target.key, Crc32c(bytes), bytes),
               [progress = std::move(progress), done = std::move(done)](const Answer& answer) {
                 ObjectWriteResult result = ToWriteResult(answer);
                 if (result.done() && progress != nullptr) progress(result.object.length);

@@ -35,10 +35,10 @@ class WalWriter {
     runtime::proto::EtcdLogRecord record;
     record.set_type(type);
     record.set_data(data);
-    record.set_crc(crc_ = runtime::ExtendCrc32c(crc_, data));
+    record.set_crc(crc_ = ExtendCrc32c(crc_, data));
     const std::string bytes = record.SerializeAsString();
     const uint64_t padding = (8 - bytes.size() % 8) % 8;
-    runtime::AppendLittle(*file_, uint64_t{bytes.size()} | (padding == 0 ? 0 : (0x80 | padding) << 56));
+    AppendLittle(*file_, uint64_t{bytes.size()} | (padding == 0 ? 0 : (0x80 | padding) << 56));
     file_->append(bytes).append(padding, '\0');
   }
 
