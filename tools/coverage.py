@@ -22,7 +22,7 @@ OUTPUT = ROOT / ".build" / "coverage"
 PAGE = ROOT / "docs" / "line-coverage.md"
 OUTPUT_BASE = pathlib.Path.home() / ".cache" / "lockstep-bazel-coverage"
 SIMULATOR = "//cli:lockstep"
-SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
+SHIPPED = ["base", "core", "extras/groups", "kvsm", "runtime", "server"]
 # These simulator directories are instrumented too, because the linker keeps only one copy of an inline function from a
 # shipped header, and that copy may come from them. Their own lines are not counted.
 INLINE_CALLERS = ["sim/careless", "sim/explore", "server/sim/member", "extras/groups/sim", "sim/process"]
@@ -32,11 +32,13 @@ SEARCHES = {
     "explore-elections": "--terms=3 --elections=3 --entries=1",
     "explore-changes": "--leader=1 --elections=1 --entries=0 --transfers=1 --changes=1 --target=remove:2",
 }
-# These directories hold test doubles and reference models, which no shipped program runs.
-NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/(znodes/)?model/|^runtime/memory/")
+# These directories hold tests, simulated stacks and reference models, which no shipped program runs.
+NOT_SHIPPED = re.compile(r"(^|/)(testing|tests|sim)/|^kvsm/(znodes/)?model/|^runtime/memory/")
 # The simulator replaces this code, so simulated runs never execute it. docs/coverage.md says which tests cover it.
-BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/embed", "server/lockstepd", "server/member/posix"]
-FILES_BELOW_SEAMS = ("client/client.", "extras/groups/client/objects/object_client.", "server/telemetry/process_metrics.")
+BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/embed", "server/lockstepd", "server/member/posix",
+               "extras/groups/node"]
+FILES_BELOW_SEAMS = ("client/client.", "extras/groups/client/objects/object_client.",
+                     "server/telemetry/process_metrics.")
 # Bazel makes the compiler record paths below this directory.
 SANDBOX_PREFIX = pathlib.PurePath("/proc/self/cwd")
 

@@ -14,7 +14,7 @@ options=("${@:3}")
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 
 base="$HOME/.cache/lockstep-bazel-optimized"
-hot='^//(client|core|kvsm|runtime|server|sim|spec)[/:]'
+hot='^//(base|core|extras|kvsm|runtime|server|sim|spec)[/:]'
 # Apart from the profile options, both builds use the same options, because a profile fits only identical code.
 common=-fomit-frame-pointer
 declare -A training_seeds=([core]=400 [full]=400 [service]=300)

@@ -25,7 +25,8 @@ def needs(label):
 
 def heavy(directories):
     """Returns the directories that belong to Lockstep's own node, store or server, or that read its recordings."""
-    pattern = r"(client|kvsm|server|runtime/(driver|group|posix|rocks|storage)|sim/(full|incident|own|rocks))\b"
+    pattern = (r"((extras/groups|server)(?!/sim)|kvsm|runtime/(client|driver|group|posix|rocks|storage)"
+               r"|sim/(full|incident|own|rocks))\b")
     return {directory for directory in directories if re.match(pattern, directory)}
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import ensemble
 import migration_source as source
 
-DATA = Path(__file__).resolve().parents[2] / "server/zookeeper/files/testdata"
+DATA = Path(__file__).resolve().parents[1] / "files/testdata"
 
 
 def restore(member, path, *flags):

@@ -13,7 +13,7 @@ import ensemble
 from ensemble import DEADLINE_SECONDS, TESTS, wait_until
 from wire import digest, four_letter_word
 
-sys.path.append(str(TESTS / "docs"))
+sys.path.append(str(TESTS / "project/docs"))
 import page  # noqa: E402
 
 SESSIONS = 4

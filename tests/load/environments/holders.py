@@ -19,7 +19,7 @@ import systems
 from servers import Json, encode, wait_for
 from systems import KEY, MEMBERS, EtcdApi, ZooKeeperApi
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / 'zookeeper'))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / 'server/zookeeper/tests'))
 import wire  # noqa: E402
 
 LEASE_SECONDS = 10

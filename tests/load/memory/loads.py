@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(TESTS / 'http'), str(TESTS / 'support')]
+sys.path += [str(TESTS / 'server/http'), str(TESTS / 'support')]
 import servers  # noqa: E402
 from clients import (  # noqa: E402
     DATA, END_STREAM, HEADERS, PING, RST_STREAM, SETTINGS, Http2, frame, grpc_message, proto)

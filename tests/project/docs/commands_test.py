@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-PROGRAMS = {'./run': HERE.parents[1] / 'run', 'lockstep': 'cli/lockstep', 'lockstepd': 'server/lockstepd/lockstepd',
+PROGRAMS = {'./run': HERE.parents[2] / 'run', 'lockstep': 'cli/lockstep', 'lockstepd': 'server/lockstepd/lockstepd',
             'own-simulator': 'examples/inodes/fuzz'}
 
 

@@ -15,7 +15,7 @@ import unittest
 
 import page
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 PAGES_WITH_EXAMPLES = ["campaigns", "histories", "replay", "scenarios", "simulation", "starter", "verification"]
 LOCKSTEP = None  # Holds the path of the program under test.
 HARNESS = None  # Holds the path of lockstep-harness, which `./run` uses for the commands of docs/starter.md.

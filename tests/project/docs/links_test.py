@@ -70,7 +70,7 @@ class CheckerTest(unittest.TestCase):
 class ProjectTest(unittest.TestCase):
     def test_references_are_valid(self):
         # Bazel links each source file into the test's directory, so the real path leads to the source tree.
-        tree = links.Tree(pathlib.Path(__file__).resolve().parents[2])
+        tree = links.Tree(pathlib.Path(__file__).resolve().parents[3])
         self.assertLessEqual({"README.md", "docs/operations/cluster.md", "sim/full/README.md"}, set(tree.pages))
         problems = links.check(tree)
         self.assertFalse(problems, "\n" + "\n".join(problems))

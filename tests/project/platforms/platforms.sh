@@ -140,8 +140,8 @@ check_static() {
 
 check_arm_crc() {
   install_debian g++-aarch64-linux-gnu qemu-user
-  aarch64-linux-gnu-g++ -std=c++20 -O2 -Wall -Wextra -Werror -static -I "$root" -o crc32c \
-    "$root"/runtime/crc32c_{arm,portable}.cc "$root/tests/project/platforms/crc32c_check.cc"
+  aarch64-linux-gnu-g++ -std=c++23 -O2 -Wall -Wextra -Werror -static -I "$root" -o crc32c \
+    "$root"/base/crc32c_{arm,portable}.cc "$root/tests/project/platforms/crc32c_check.cc"
   qemu-aarch64 -d in_asm -D executed ./crc32c
   # The log of executed code shows the opcode of crc32cx.
   grep -E 'crc32cx|\b9a[cd].5[c-f]..\b' executed

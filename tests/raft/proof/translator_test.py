@@ -6,7 +6,7 @@ import sys
 import tempfile
 import unittest
 
-TRANSLATOR = pathlib.Path(__file__).resolve().parents[2] / "tools/core_to_coq.py"
+TRANSLATOR = pathlib.Path(__file__).resolve().parents[3] / "tools/core_to_coq.py"
 SOURCE = """#include <algorithm>
 #include <utility>
 #include <vector>

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Optional
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
 from answers import comparable, first_difference, for_etcd, without_tie_order  # noqa: E402
 from servers import Addresses, Cluster, Failure, Json, Server, encode, is_indefinite  # noqa: E402
 from workload import ALL_KEYS, KEYS_MIN, PUTS_PER_TXN, Workload  # noqa: E402

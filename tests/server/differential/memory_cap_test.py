@@ -16,7 +16,7 @@ import time
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
 import skips  # noqa: E402
 from servers import DEADLINE_SECONDS, Addresses, Cluster, Json, Server, encode  # noqa: E402
 

@@ -18,7 +18,7 @@ from typing import Any
 from clients import DATA, END_STREAM, HEADERS, Http2, WebSocket, grpc_message, post, proto, varint
 from server import Server, b64, wait_for
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / 'server/zookeeper/tests'))
 from wire import CREATED, NO_NODE, Connection, Op, Request, connect_request, pack_buffer  # noqa: E402
 

@@ -6,7 +6,7 @@ import sys
 import tempfile
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / 'support'))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / 'support'))
 import servers  # noqa: E402
 import skips  # noqa: E402
 from servers import DEADLINE_SECONDS as TIMEOUT, encode as b64, wait_for  # noqa: E402

@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 from typing import Any, Optional
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
 from servers import DEADLINE_SECONDS, Addresses, Failure, Server, wait_for  # noqa: E402
 
 Json = dict[str, Any]

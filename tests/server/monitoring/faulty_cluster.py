@@ -10,8 +10,9 @@ import sys
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.extend(str(ROOT / 'tests' / name) for name in ('support', 'zookeeper', 'filestore'))
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+sys.path.extend(str(ROOT / name) for name in ('tests/support', 'server/zookeeper/tests',
+                                              'extras/groups/tests/filestore'))
 import servers  # noqa: E402
 from servers import encode, wait_for  # noqa: E402
 

@@ -13,7 +13,7 @@ import sys
 import tempfile
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / 'support'))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / 'support'))
 import skips  # noqa: E402, F401
 from servers import Addresses, Server, encode, wait_for  # noqa: E402
 

@@ -5,7 +5,7 @@ import sys
 
 from members import HOST, wait_for
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / 'zookeeper'))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / 'server/zookeeper/tests'))
 from wire import EPHEMERAL, Connection, Op, Request, four_letter_word  # noqa: E402
 
 __all__ = ['EPHEMERAL', 'Op', 'NO_SPACE', 'Request', 'connect', 'resume', 'srvr', 'try_connect', 'tree',

@@ -8,6 +8,8 @@ import unittest
 PROMISES = "sim/promises.cc"
 PROMISE_LIST = "sim/unsimulated_promises.txt"
 SETTING_LIST = "sim/unsimulated_settings.txt"
+SIMULATOR = ("sim/", "server/sim/", "server/zookeeper/sim/", "extras/groups/sim/", "extras/adapters/",
+             "extras/programs/", "cli/stacks/")
 
 # This table maps the name that the simulator gives to a structure to the header that defines it.
 HEADERS = {
@@ -32,13 +34,13 @@ TEST_CASES = {
 
 
 class Tree:
-    """Reads the source tree like a dictionary from paths to texts. It lists only the files of sim/ and spec/."""
+    """Reads the source tree like a dictionary from paths to texts. It lists only SIMULATOR and spec/."""
 
     def __init__(self, root):
         self.root = root
 
     def __iter__(self):
-        return (path.relative_to(self.root).as_posix() for top in ("sim", "spec")
+        return (path.relative_to(self.root).as_posix() for top in (*SIMULATOR, "spec/")
                 for path in sorted((self.root / top).rglob("*")))
 
     def __contains__(self, path):
@@ -90,7 +92,7 @@ def fields_of(header, structure):
 def drawn_fields(tree):
     """Returns the fields that the simulator declares or draws, by their structure."""
     drawn = {}
-    for code in sources(tree, "sim/").values():
+    for code in sources(tree, *SIMULATOR).values():
         parts = re.split(r'\bSettings<[\w:]+> draws\([^"]*"([\w:]+)"', code)
         for structure, calls in zip(parts[1::2], parts[2::2]):
             drawn.setdefault(structure, set()).update(re.findall(r'\bdraws\.(?:Declare|Draw)\(\s*"(\w+)"', calls))
@@ -148,7 +150,7 @@ def check_promises(tree):
 
 
 def check_properties(tree):
-    code = sources(tree, "sim/", "spec/")
+    code = sources(tree, *SIMULATOR, "spec/")
     properties = re.findall(r'",[^",]+,\s*"(\w+)",', code.pop(PROMISES))
     if not properties:
         yield f"{PROMISES}: this test finds no promise; adapt it to the form of the table"
@@ -229,7 +231,7 @@ class CheckerTest(unittest.TestCase):
 class ProjectTest(unittest.TestCase):
     def test_the_lists_are_complete_and_current(self):
         # Bazel links each source file into the test's directory, so the real path leads to the source tree.
-        problems = check(Tree(pathlib.Path(__file__).resolve().parents[2]), HEADERS)
+        problems = check(Tree(pathlib.Path(__file__).resolve().parents[3]), HEADERS)
         if problems:
             self.fail("\n" + "\n".join(problems))
 

@@ -10,7 +10,7 @@ import sys
 import tempfile
 import time
 
-JOB_FILES = pathlib.Path(__file__).resolve().parents[2] / "tools" / "cluster"
+JOB_FILES = pathlib.Path(__file__).resolve().parents[3] / "tools" / "cluster"
 LOCKSTEP = os.path.abspath(os.environ["LOCKSTEP"])
 
 

@@ -13,7 +13,7 @@ import sys
 import tempfile
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / 'support'))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / 'tests/support'))
 import servers as support  # noqa: E402
 
 SERVER = os.path.abspath(os.environ['FILESTORE_SERVER'])
