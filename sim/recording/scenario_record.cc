@@ -18,7 +18,7 @@ namespace lockstep::sim {
 namespace {
 
 // A trace states the revision of the simulator's rules that its run followed. The simulator has only this one.
-constexpr int64_t kRulesRevision = 1;
+constexpr int64_t kSimulatorRevision = 1;
 
 struct StackFlag {
   const char* name;
@@ -39,7 +39,7 @@ struct StoredScenario {
   Scenario scenario;
   bool has_whole_nodes = false;
   std::array<bool, kStackFlags.size()> stack_flags = {};
-  int64_t revision = kRulesRevision;
+  int64_t revision = kSimulatorRevision;
 };
 
 template <typename Stored, typename Visitor>
@@ -112,7 +112,7 @@ absl::Status CheckRanges(const StoredScenario& stored) {
       {"safety_micros", s.safety_micros, 0, kHourMicros},
       {"liveness_bound_micros", s.liveness_bound_micros, 0, kHourMicros},
       {"rare_fault", s.rare_fault, 0, kRareFaults - 1},
-      {"revision", stored.revision, 0, kRulesRevision},
+      {"revision", stored.revision, 0, kSimulatorRevision},
       {"disturbance_1", s.disturbances[0], 0, kFaultCount},
       {"disturbance_2", s.disturbances[1], 0, kFaultCount},
       {"disturbance_3", s.disturbances[2], 0, kFaultCount},
@@ -197,7 +197,7 @@ absl::StatusOr<Scenario> FromProto(const traces::proto::Scenario& from) {
 
 bool HasEarlierRules(const traces::proto::Scenario& record) {
   return std::ranges::none_of(record.fields(), [](const traces::proto::ScenarioField& field) {
-    return field.name() == "revision" && field.value() == kRulesRevision;
+    return field.name() == "revision" && field.value() == kSimulatorRevision;
   });
 }
 
