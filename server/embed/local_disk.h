@@ -1,4 +1,4 @@
-// LocalDisk carries out the functions of local_files.h, on the operating system or in the simulator.
+// LocalDisk carries out the file functions of this_process.h, on the operating system or in the simulator.
 #ifndef LOCKSTEP_SERVER_EMBED_LOCAL_DISK_H_
 #define LOCKSTEP_SERVER_EMBED_LOCAL_DISK_H_
 

@@ -13,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/history_file.h"
 
 namespace lockstep::linearizability::format {
