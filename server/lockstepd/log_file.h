@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/telemetry/log_rotation.h"
+#include "server/member/settings.h"
 
 namespace lockstep::server {
 

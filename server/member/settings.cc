@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "kvsm/cluster_version.h"
 
 namespace lockstep::server {
 namespace {
@@ -64,6 +65,8 @@ std::optional<int64_t> ParseDuration(std::string_view text) {
   if (micros > 9e15) return std::nullopt;
   return static_cast<int64_t>(micros);
 }
+
+uint32_t NewestClusterVersion() { return kvsm::kClusterVersionMax; }
 
 bool AuthenticatesPeers(const Settings& settings) {
   return settings.listen_peers.front().is_secure && !settings.peer_tls.files.authority.empty();

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SERVER_MEMBER_SETTINGS_H_
 #define LOCKSTEP_SERVER_MEMBER_SETTINGS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -11,15 +12,24 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "kvsm/cluster_version.h"
 #include "server/common/url.h"
-#include "server/telemetry/log_rotation.h"
 #include "server/zookeeper/options.h"
 
 namespace lockstep::server {
 
 // Returns the microseconds of a duration such as "1h30m", or nothing if `text` is not a duration.
 std::optional<int64_t> ParseDuration(std::string_view text);
+
+// Returns the highest cluster version that this program supports.
+uint32_t NewestClusterVersion();
+
+// LogRotation holds the settings of --log-rotation-config-json.
+struct LogRotation {
+  uint64_t bytes_max = 0;   // A file is rotated at this size.
+  int64_t days_max = 0;     // Files older than this are removed. Zero means no limit.
+  size_t files_max = 0;     // At most this many rotated files are kept. Zero means no limit.
+  bool local_time = false;  // If true, the names of rotated files use the local time, and not UTC.
+};
 
 struct TlsSettings {
   // The paths of the PEM files. An empty path means that there is no such file.
@@ -135,7 +145,7 @@ struct Settings {
 
   // No flag sets these three. The simulator uses them to mix cluster versions, and to make small data take the
   // code paths for large data (ServiceOptions::threshold_divisor).
-  uint32_t cluster_version_max = kvsm::kClusterVersionMax;
+  uint32_t cluster_version_max = NewestClusterVersion();
   uint64_t threshold_divisor = 1;
   uint64_t segment_bytes = 64 << 20;  // This is the size of a log file.
 

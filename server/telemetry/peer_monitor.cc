@@ -3,16 +3,10 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "kvsm/members.h"
+#include "server/telemetry/hex_id.h"
 
 namespace lockstep::server {
-namespace {
-
-std::string IdText(NodeId node) { return absl::StrFormat("%x", kvsm::MemberId(node.number, node.incarnation)); }
-
-}  // namespace
 
 void PeerMonitor::OnConnected(NodeId peer) {
   Peer& state = peers_[peer];
@@ -67,22 +61,22 @@ void PeerMonitor::AddMetrics(MetricsText& metrics, NodeId self, const std::map<N
   metrics.Gauge("etcd_network_active_peers", "Whether there is a connection to a member.");
   for (const auto& [id, peer] : peers_) {
     if (peer.reach == Reach::kUnknown) continue;
-    metrics.Value(peer.reach == Reach::kUp, {{"Local", IdText(self)}, {"Remote", IdText(id)}});
+    metrics.Value(peer.reach == Reach::kUp, {{"Local", HexId(self)}, {"Remote", HexId(id)}});
   }
   metrics.Counter("etcd_network_disconnected_peers_total", "Connections to a member that were lost.");
   for (const auto& [id, peer] : peers_) {
-    metrics.Value(static_cast<double>(peer.losses), {{"Local", IdText(self)}, {"Remote", IdText(id)}});
+    metrics.Value(static_cast<double>(peer.losses), {{"Local", HexId(self)}, {"Remote", HexId(id)}});
   }
   metrics.Counter("etcd_network_peer_sent_failures_total", "Failed and lost connections to a member.");
-  for (const auto& [id, peer] : peers_) metrics.Value(static_cast<double>(peer.failures), {{"To", IdText(id)}});
+  for (const auto& [id, peer] : peers_) metrics.Value(static_cast<double>(peer.failures), {{"To", HexId(id)}});
   metrics.Counter("etcd_network_peer_sent_bytes_total", "Bytes sent to a member.");
-  for (const auto& [id, counts] : traffic) metrics.Value(static_cast<double>(counts.sent_bytes), {{"To", IdText(id)}});
+  for (const auto& [id, counts] : traffic) metrics.Value(static_cast<double>(counts.sent_bytes), {{"To", HexId(id)}});
   metrics.Counter("etcd_network_peer_received_bytes_total", "Bytes received from a member.");
   for (const auto& [id, counts] : traffic)
-    metrics.Value(static_cast<double>(counts.received_bytes), {{"From", IdText(id)}});
+    metrics.Value(static_cast<double>(counts.received_bytes), {{"From", HexId(id)}});
   metrics.Histogram("etcd_network_peer_round_trip_time_seconds",
                     "Round-trip time of heartbeats to a member, measured while this member leads.");
-  for (const auto& [id, durations] : round_trips) metrics.Value(durations, {{"To", IdText(id)}});
+  for (const auto& [id, durations] : round_trips) metrics.Value(durations, {{"To", HexId(id)}});
 }
 
 }  // namespace lockstep::server

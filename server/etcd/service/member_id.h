@@ -4,19 +4,15 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <string>
 
-#include "absl/strings/str_cat.h"
 #include "core/types.h"
 #include "kvsm/members.h"
+#include "server/telemetry/hex_id.h"
 
 namespace lockstep::server {
 
 constexpr NodeId NodeOf(uint64_t member) { return {kvsm::NumberOf(member), kvsm::IncarnationOf(member)}; }
 constexpr uint64_t MemberOf(NodeId node) { return kvsm::MemberId(node.number, node.incarnation); }
-
-// Returns the id as `etcdctl member list` prints it.
-inline std::string HexId(NodeId node) { return absl::StrCat(absl::Hex(MemberOf(node))); }
 
 // Returns the id of a member that joins as `number`. An older copy of the cluster issues the same numbers again, so 20
 // bits of `random` keep its members from passing for the real ones. The bits above them repeat the number, so that
