@@ -2,10 +2,12 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import re
 from typing import Callable, Optional
 
-from coq.syntax import Node, Unsupported, children, children_of_kind, file_of, is_reference, location, spelled_type
+from coq.syntax import (LIBRARY_SCOPES, Node, Unsupported, children, children_of_kind, descendants, file_of,
+                        is_reference, location, spelled_type)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -70,11 +72,32 @@ class Declarations:
         self.owners: dict[str, str] = {}
         self.previous: dict[str, str] = {}
         self.homes: dict[str, set[str]] = {}  # These files declare a function or a constant.
+        self.scopes: dict[str, tuple[str, Node]] = {}  # The names in each declaration are looked up from this scope.
         for namespace in namespaces:
             self.index(namespace, "", "")
+        for inner, outer in itertools.product(self.types, repeat=2):
+            if inner.endswith("::" + outer):
+                self.require_qualified(outer, inner.removesuffix(outer))
+
+    def full_name(self, name: str) -> str:
+        """Clang prints a type as it is written. Adds the scope that `name` omits, if there is only one candidate."""
+        if name in self.types:
+            return name
+        candidates = [full for full in self.types if full.endswith("::" + name)]
+        return candidates[0] if len(candidates) == 1 else name
+
+    def require_qualified(self, name: str, hiding_scope: str) -> None:
+        """Refuses `name` where it means a type of `hiding_scope`, because `full_name` takes it for the outer type."""
+        for scope, declaration in self.scopes.values():
+            for node in descendants(declaration) if scope.startswith(hiding_scope) else ():
+                if "type" in node and re.search(rf"(?<![\w:]){name}\b", spelled_type(node)):
+                    raise Unsupported(f"the type {hiding_scope}{name} without its scope", location(node))
 
     def index(self, node: Node, scope: str, owner: str) -> None:
         kind, name = node.get("kind", ""), node.get("name", "")
+        if kind.endswith("Decl") and "type" in node and not is_generated(node):
+            declared_in, _ = self.scopes.get(node.get("previousDecl", ""), ("", node))
+            self.scopes[node["id"]] = (max(scope, declared_in, key=len), node)
         if kind in ("FunctionDecl", "CXXMethodDecl", "CXXConstructorDecl"):
             if "previousDecl" in node:
                 self.previous[node["id"]] = node["previousDecl"]
@@ -91,7 +114,11 @@ class Declarations:
             return
         if kind in ("UsingDirectiveDecl", "UsingDecl", "UsingEnumDecl") and not owner and not node.get("isImplicit"):
             raise Unsupported("a using-declaration that would also apply to the files after it", location(node))
+        if kind == "NamespaceAliasDecl":
+            raise Unsupported("a namespace alias", location(node))
         if kind in ("EnumDecl", "TypeAliasDecl") or node.get("completeDefinition"):
+            if name in LIBRARY_SCOPES:
+                raise Unsupported(f"a type with the name of {LIBRARY_SCOPES[name]}::{name}", location(node))
             # Types are found by their names. Only the instances of one template share a name and a location.
             if location(self.types.get(scope + name, node)) != location(node):
                 raise Unsupported(f"a second type that is called {scope + name}", location(node))
@@ -121,7 +148,7 @@ class Types:
         return self.parse(spelled_type(node))
 
     def parse(self, text: str) -> Type:
-        name = plain_name(text)
+        name = self.declarations.full_name(plain_name(text))
         if name in BUILT_IN:
             return BUILT_IN[name]
         if match := re.fullmatch(r"([\w:]+)<(.*)>", name):

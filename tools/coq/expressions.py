@@ -124,7 +124,8 @@ def cast(f: Frame, node: Node, operand: Node) -> Meaning:
 
 
 def aggregate(f: Frame, node: Node) -> Meaning:
-    struct = f.program.declarations.types.get(plain_name(spelled_type(node)), {})
+    declarations = f.program.declarations
+    struct = declarations.types.get(declarations.full_name(plain_name(spelled_type(node))), {})
     members, parts = children_of_kind(struct, "FieldDecl"), children(node)
     if members and all(map(is_reference, members)):
         return Visitor(struct, {m["name"]: f.as_place(part) for m, part in zip(members, operands(f, parts))})

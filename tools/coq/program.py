@@ -13,8 +13,8 @@ from coq.declarations import UNIT, Declarations, Type, Types, is_generated
 from coq.frame import Frame
 from coq.gallina import Block, Let, Printer, Result, indented, is_total, nested, pack
 from coq.places import Place, Value, Visitor, starts_with
-from coq.syntax import (Node, Unsupported, children, children_of_kind, is_reference, location, require_nothing_outside,
-                        source_text, spelled_type)
+from coq.syntax import (Node, Unsupported, children, children_of_kind, is_reference, location, require_nothing_misread,
+                        require_nothing_outside, source_text, spelled_type)
 
 ENTRY_POINTS = ("Step", "Start", "Founding")
 # The translation is repeated until the summaries of recursive functions no longer change.
@@ -249,6 +249,8 @@ def entry_point(declarations: Declarations, name: str) -> Node:
 
 def translate(root: pathlib.Path, namespaces: list[Node], has_probes: bool) -> Program:
     require_nothing_outside(root, namespaces)
+    for namespace in namespaces:
+        require_nothing_misread(namespace)
     declarations = Declarations(namespaces)
     earlier: dict[Key, Summary] = {}
     for _ in range(PASSES_MAX):

@@ -12,6 +12,9 @@ Node = dict[str, Any]
 WRAPPERS = {"ExprWithCleanups", "MaterializeTemporaryExpr", "CXXBindTemporaryExpr", "ParenExpr", "ConstantExpr",
             "CXXRewrittenBinaryOperator"}
 CASTS = {"ImplicitCastExpr", "CXXFunctionalCastExpr", "CXXStaticCastExpr"}
+# Clang prints a type as it is written, and a library writes its own types without their namespace.
+LIBRARY_SCOPES = {"basic_string": "std", "optional": "std", "variant": "std", "vector": "std",
+                  "__all_of_fn": "std::ranges", "InlinedVector": "absl", "Status": "absl", "StatusOr": "absl"}
 
 
 class Unsupported(Exception):
@@ -40,8 +43,14 @@ def unwrapped(node: Node) -> Node:
     return unwrapped(children(node)[0]) if node["kind"] in WRAPPERS | CASTS else node
 
 
+@functools.cache
+def with_library_scopes(text: str) -> str:
+    return re.sub(rf"(?<![\w:])({'|'.join(LIBRARY_SCOPES)})\b", lambda name: f"{LIBRARY_SCOPES[name[0]]}::{name[0]}",
+                  text)
+
+
 def spelled_type(node: Node) -> str:
-    return str(node["type"].get("desugaredQualType", node["type"]["qualType"]))
+    return with_library_scopes(node["type"].get("desugaredQualType", node["type"]["qualType"]))
 
 
 def is_reference(declaration: Node) -> bool:
@@ -109,6 +118,23 @@ def require_nothing_outside(root: pathlib.Path, namespaces: list[Node]) -> None:
                 raise Unsupported("code outside the namespace lockstep", f"{name}:{line}")
 
 
+def require_nothing_misread(node: Node) -> None:
+    """Refuses constructs that look like supported ones in the tree, even in code that the translation skips."""
+    is_method = node.get("kind") == "CXXMethodDecl"
+    if node.get("explicitObjectParameter"):
+        raise Unsupported("an explicit object parameter", location(node))
+    if node.get("isConsteval"):
+        raise Unsupported("if consteval", location(node))
+    if node.get("kind") == "CXXAssumeAttr":
+        raise Unsupported("an assumption", location(node))
+    if is_method and node["name"] in ("operator()", "operator[]") and node.get("storageClass") == "static":
+        raise Unsupported(f"a static {node['name']}", location(node))
+    for child in node.get("inner", []):
+        require_nothing_misread(child)
+    if is_method and node["name"] == "operator[]" and len(children_of_kind(node, "ParmVarDecl")) != 1:
+        raise Unsupported("a subscript that does not have exactly one index", location(node))
+
+
 def dump_tree(root: pathlib.Path) -> str:
     """Parses the sources and headers in root/core as one translation unit."""
     for path in files_of_core(root):
@@ -117,10 +143,16 @@ def dump_tree(root: pathlib.Path) -> str:
                 raise Unsupported("conditional compilation", f"core/{path.name}:{number}")
             if re.match(r"\s*#\s*(define|undef) (?!LOCKSTEP_CORE_\w+_H_$)", line) and path.name != "check.h":
                 raise Unsupported("a macro outside check.h", f"core/{path.name}:{number}")
+            # GCC obeys this spelling of [[assume]], but Clang leaves it out of the tree.
+            if re.search(r"\b_*gnu_*\s*:.*assume", line):
+                raise Unsupported("an assumption", f"core/{path.name}:{number}")
     # The file step.cc comes first, because a private function of read.cc would hide its struct Refuse.
     sources = sorted(files_of_core(root), key=lambda path: (path.name != "step.cc", path.suffix, path.name))
-    command = ["clang++", "-std=c++20", "-I.", "-fsyntax-only", "-w", "-Xclang", "-ast-dump=json", "-Xclang",
-               "-ast-dump-filter=lockstep", "-x", "c++", "-"]
+    # Clang must read the standard library of the compiler that builds the project.
+    libgcc = subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True).strip()
+    command = ["clang++-22", "-std=c++23", f"--gcc-install-dir={pathlib.Path(libgcc).resolve().parent}", "-I.",
+               "-fsyntax-only", "-w", "-Xclang", "-ast-dump=json", "-Xclang", "-ast-dump-filter=lockstep", "-x", "c++",
+               "-"]
     unit = "".join(f'#include "core/{path.name}"\n' for path in sources)
     return subprocess.run(command, input=unit, cwd=root, text=True, stdout=subprocess.PIPE, check=True).stdout
 

@@ -62,7 +62,7 @@ run_lint() {
 
 run_prove() {
   # Coq takes about 1 GB, so no other verb installs it.
-  install_packages coq ocaml-nox libzarith-ocaml-dev clang patch
+  install_packages coq ocaml-nox libzarith-ocaml-dev clang-22 patch
   exec "$root/tools/prove.sh" "$@"
 }
 

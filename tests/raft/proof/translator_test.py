@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests that tools/core_to_coq.py refuses what it cannot express, and names the line. It needs clang."""
+"""Tests that tools/core_to_coq.py refuses what it cannot express, and names the line. It needs clang 22."""
 import pathlib
 import subprocess
 import sys
@@ -53,6 +53,24 @@ REFUSED = {
     "#ifdef NDEBUG\n#endif": "conditional compilation",
     "#define kLimit 2": "a macro",
     "struct Item { unsigned long n = 1; }; s.a = Item().n;": "not an initialized local variable",
+    "if consteval { s.a = 1; } else { s.a = 2; }": "if consteval",
+    "[[assume(s.a > 0)]];": "an assumption",
+    "[[gnu::assume(s.a > 0)]];": "an assumption",
+    "auto f = [](this auto, unsigned long n) { return n; }; s.a = f(s.b);": "an explicit object parameter",
+    "auto f = [](unsigned long n) static { return n; }; s.a = f(s.b);": "a static operator()",
+    "s.items.push_back(Item(s.a, s.b));": "CXXParenListInitExpr",
+    "std::unreachable();": "the library function unreachable",
+}
+# These declarations are refused even if nothing uses them.
+REFUSED_DECLARATIONS = {
+    "struct A { long n = 0; void Clear(this A& self) { self.n = 0; } };": "an explicit object parameter",
+    "struct A { long operator[](long x, long y) const { return x + y; } };": "exactly one index",
+    "struct A { static long operator[](long x) { return x; } };": "a static operator[]",
+    "struct A { static long operator()(long x) { return x; } };": "a static operator()",
+    "struct A {}; namespace inner { struct A {}; struct B { A a; }; }": "inner::A without its scope",
+    "struct A {}; namespace inner { struct A {}; void F(); } void inner::F() { A a; }": "inner::A without its scope",
+    "struct Status {};": "the name of absl::Status",
+    "namespace inner {} namespace alias = inner;": "a namespace alias",
 }
 
 
@@ -119,6 +137,21 @@ class TranslatorTest(unittest.TestCase):
         result = translate("other::BrokenInvariant();")
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertNotIn("Undefined", result.text)
+
+    def test_finds_the_scope_that_a_type_omits(self):
+        before = ("namespace lockstep { struct A { long n = 1; }; namespace inner { struct A { long n = 2; };\n"
+                  "struct B {}; struct C { B b; inner::A near; lockstep::A far; }; } }\n")
+        result = translate("inner::C c;", before)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertIn("inner_C_b : inner_B;\n  inner_C_near : inner_A;\n  inner_C_far : A }", result.text)
+
+    def test_refuses_a_declaration_with_the_line(self):
+        for declaration, reason in REFUSED_DECLARATIONS.items():
+            with self.subTest(declaration):
+                result = translate("s.a = 1;", before=f"namespace lockstep {{ {declaration} }}\n")
+                self.assertEqual(result.returncode, 1)
+                self.assertRegex(result.stderr, r"^core/step.cc:1: cannot translate ")
+                self.assertIn(reason, result.stderr)
 
     def test_refuses_with_the_line(self):
         for body, reason in REFUSED.items():
