@@ -6,7 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::sim {
 namespace {

@@ -20,24 +20,9 @@
 #include "runtime/checkpoint.h"
 #include "runtime/files.h"
 #include "runtime/payload.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
-
-// A state's content, piece by piece.
-class SnapshotSource {
- public:
-  virtual ~SnapshotSource() = default;
-  // Looks for the next piece, for one turn of the host's thread. True: it has found nothing yet, and Read would take
-  // longer.
-  virtual bool Seek() { return false; }
-  // Seek has returned true. False: it is to be called again, as often as it takes. True: `found` runs on the host's
-  // thread when it is time for that.
-  virtual bool Await(std::function<void()> /*found*/) { return false; }
-  // The next piece, of about `bytes_wanted` bytes; empty at the end.
-  virtual absl::StatusOr<std::string> Read(size_t bytes_wanted) = 0;
-  // Not null: the state is these files, which last as long as this object, and there is nothing to Read.
-  virtual const Checkpoint* checkpoint() const { return nullptr; }
-};
 
 class SnapshotStore {
  public:

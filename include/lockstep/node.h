@@ -11,9 +11,9 @@ static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c
 #include "runtime/driver/answer.h"
 #include "runtime/machine/epoch.h"
 #include "runtime/machine/sessions.h"
-#include "runtime/machine/text_source.h"
 #include "runtime/node/node_thread.h"
 #include "runtime/posix/open_files.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep {
 
@@ -29,6 +29,7 @@ using runtime::LogToStandardError;
 using runtime::NameOfEntry;
 using runtime::Node;
 using runtime::NodeObserver;
+using runtime::NodeOptions;
 using runtime::NodeStatus;
 using runtime::NodeThread;
 using runtime::RaiseFileLimit;
@@ -43,20 +44,6 @@ using runtime::TlsFiles;
 
 // A node's answer converts to Answer, and also has the entry's index and the known leader.
 using NodeAnswer = runtime::Answer;
-
-// By default, this struct runs the state machine on its own thread, so that it never delays votes and heartbeats.
-// Callbacks, observers and `NodeThread::Run` must therefore use Read instead of accessing the state machine directly.
-// If your code needs direct access, set `driver.machine_thread` to false, which is the default in the base struct.
-// Everything then runs on the node's thread.
-struct NodeOptions : runtime::NodeOptions {
-  NodeOptions() {
-    driver.machine_thread = true;
-    // Large batches are safe here: applying one delays only queries, not votes or heartbeats.
-    driver.apply_commands_max = 8192;
-    state_check_micros = 600'000'000;
-    log = LogToStandardError;
-  }
-};
 
 }  // namespace lockstep
 

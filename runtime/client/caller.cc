@@ -280,7 +280,7 @@ void Caller::OnReply(const ClientReply& reply) {
       if (open.kind == CallKind::kPropose) {
         OnCommandDone(id, open, reply);
       } else {
-        End(id, {Outcome::kDone, absl::OkStatus(), std::string(reply.bytes.view())});
+        End(id, {Outcome::kOk, absl::OkStatus(), std::string(reply.bytes.view())});
       }
       break;
     case ClientVerdict::kTryAgain:
@@ -323,7 +323,7 @@ void Caller::OnSession(const ClientReply& reply) {
 
 void Caller::OnCommandDone(uint64_t id, Open& open, const ClientReply& reply) {
   auto inner = runtime::DecodeSessionReply(reply.bytes.view());
-  if (inner.ok()) return End(id, {Outcome::kDone, absl::OkStatus(), *std::move(inner)});
+  if (inner.ok()) return End(id, {Outcome::kOk, absl::OkStatus(), *std::move(inner)});
   if (absl::IsNotFound(inner.status()) || absl::IsAlreadyExists(inner.status())) {
     // The session has ended, or is another client's by now. This attempt to send the command had no effect, but earlier
     // attempts may have taken effect.
@@ -397,7 +397,7 @@ void Caller::OnDeadline() {
 void Caller::GiveUp(uint64_t id, const absl::Status& why) {
   const Open& open = open_.at(id);
   const bool may = open.kind == CallKind::kPropose && (open.may_have_happened || open.attempt != 0);
-  End(id, {may ? Outcome::kMayHaveHappened : Outcome::kRefused, why, ""});
+  End(id, {may ? Outcome::kUnknown : Outcome::kRefused, why, ""});
 }
 
 void Caller::End(uint64_t id, Answer answer) {

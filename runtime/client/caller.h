@@ -25,9 +25,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "runtime/client/answer.h"
 #include "runtime/client/member_connection.h"
 #include "runtime/clock.h"
+#include "runtime/driver/outcome.h"
 #include "runtime/entropy.h"
 #include "runtime/group/clients/client_protocol.h"
 #include "runtime/machine/sessions.h"

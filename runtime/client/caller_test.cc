@@ -18,9 +18,9 @@
 #include "runtime/driver/testing/memory_cluster.h"
 #include "runtime/group/clients/client_port.h"
 #include "runtime/machine/sessions.h"
-#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_network.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::client {
 namespace {
@@ -219,8 +219,8 @@ TEST(CallerTest, GoodputSurvivesOverload) {
   }
   members.clock().Advance(1'000'000);
   EXPECT_GT(outcomes[Outcome::kRefused], 5000);
-  EXPECT_GT(outcomes[Outcome::kDone], 300);
-  EXPECT_EQ(outcomes[Outcome::kMayHaveHappened], 0);
+  EXPECT_GT(outcomes[Outcome::kOk], 300);
+  EXPECT_EQ(outcomes[Outcome::kUnknown], 0);
 }
 
 TEST(CallerTest, ACommandThatWasSentIsNotRefusedByALowerLimit) {
@@ -241,7 +241,7 @@ TEST(CallerTest, ACommandThatWasSentIsNotRefusedByALowerLimit) {
   members.StartAll();
   ASSERT_TRUE(members.clock().RunUntil([&answer] { return answer.has_value(); }));
   EXPECT_TRUE(absl::IsInvalidArgument(answer->why)) << answer->why;
-  EXPECT_EQ(answer->outcome, Outcome::kMayHaveHappened);
+  EXPECT_EQ(answer->outcome, Outcome::kUnknown);
 }
 
 TEST(CallerTest, OneMemberIsEnoughToFindTheLeader) {
@@ -251,7 +251,7 @@ TEST(CallerTest, OneMemberIsEnoughToFindTheLeader) {
   EXPECT_EQ(Await(members, process.caller, ClientCallKind::kPropose, "b").reply, "2");
   EXPECT_EQ(Await(members, process.caller, ClientCallKind::kReadLinearizable, "").reply, "2");
   EXPECT_EQ(Await(members, process.caller, ClientCallKind::kReadLease, "").reply, "2");
-  EXPECT_TRUE(Await(members, process.caller, ClientCallKind::kReadStale, "").done());
+  EXPECT_TRUE(Await(members, process.caller, ClientCallKind::kReadStale, "").ok());
   const Answer error = Await(members, process.caller, ClientCallKind::kReadLinearizable, "error");
   EXPECT_EQ(error.outcome, Outcome::kRefused);
   EXPECT_EQ(error.why, absl::NotFoundError("no such thing"));
@@ -262,7 +262,7 @@ TEST(CallerTest, WithoutALeaderNothingIsDoneAndStaleReadsAreServed) {
   CallerOptions options;
   options.default_timeout_micros = 3'000'000;
   Process process(members, 1, {Members::AddressOf(1), Members::AddressOf(2)}, options);
-  EXPECT_TRUE(Await(members, process.caller, ClientCallKind::kPropose, "a").done());
+  EXPECT_TRUE(Await(members, process.caller, ClientCallKind::kPropose, "a").ok());
   members.Stop(2, false);
   members.Stop(3, false);
   members.clock().Advance(5'000'000);
@@ -357,7 +357,7 @@ class Load {
     if (process_.entropy.Draw() % 3 == 0) {
       process_.caller.Call(ClientCallKind::kReadLinearizable, "", [this, longest_before](const Answer& answer) {
         --open;
-        if (answer.done()) {
+        if (answer.ok()) {
           EXPECT_GE(NumberIn(answer.reply), longest_before) << "a read that is not fresh";
           longest = std::max(longest, NumberIn(answer.reply));
         }
@@ -369,7 +369,7 @@ class Load {
     process_.caller.Call(ClientCallKind::kPropose, word, [this, word, longest_before](const Answer& answer) {
       --open;
       outcomes[word] = answer.outcome;
-      if (answer.done()) {
+      if (answer.ok()) {
         ++done;
         EXPECT_GT(NumberIn(answer.reply), longest_before) << "a write before what had been acknowledged";
         longest = std::max(longest, NumberIn(answer.reply));
@@ -461,7 +461,7 @@ void RunSeed(uint64_t seed) {
   for (const std::string& word : words) ++count[word];
   for (const auto& load : loads) {
     for (const auto& [word, outcome] : load->outcomes) {
-      if (outcome == Outcome::kDone) {
+      if (outcome == Outcome::kOk) {
         EXPECT_EQ(count[word], 1) << word << " was acknowledged";
         EXPECT_EQ(words[load->places[word] - 1], word);
       } else if (outcome == Outcome::kRefused) {

@@ -25,7 +25,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/client/answer.h"
+#include "runtime/driver/outcome.h"
 #include "runtime/posix/call_timeout.h"
 #include "runtime/posix/tls_files.h"
 

@@ -65,7 +65,7 @@ TEST(ClientTest, SupportsBlockingAndAsynchronousCalls) {
   Member member;
   Client client({member.address}, {});
   EXPECT_EQ(client.status(), absl::OkStatus());
-  EXPECT_TRUE(client.Propose("a=1").done());
+  EXPECT_TRUE(client.Propose("a=1").ok());
   EXPECT_EQ(client.Propose("a=2").reply, "1");
   EXPECT_EQ(client.Read("a").reply, "2");
   EXPECT_EQ(client.Read("a", ReadLevel::kStale).reply, "2");
@@ -76,11 +76,11 @@ TEST(ClientTest, SupportsBlockingAndAsynchronousCalls) {
   std::atomic<int> done = 0;
   std::promise<Outcome> waited;
   for (int i = 0; i < 2000; ++i) {
-    client.Propose("n=" + std::to_string(i), [&done](const Answer& answer) { done += answer.done() ? 1 : 0; });
+    client.Propose("n=" + std::to_string(i), [&done](const Answer& answer) { done += answer.ok() ? 1 : 0; });
   }
   client.Read("n", ReadLevel::kLinearizable, [&](const Answer&) { waited.set_value(client.Propose("x=1").outcome); });
   EXPECT_EQ(waited.get_future().get(), Outcome::kRefused) << "a callback waited for its own client";
-  EXPECT_TRUE(client.Propose("last=1").done());
+  EXPECT_TRUE(client.Propose("last=1").ok());
   EXPECT_EQ(done, 2000);
   EXPECT_EQ(client.Read("n").reply, "1999");
 }
@@ -169,7 +169,7 @@ TEST(ClientTest, TlsRequiresACertificateFromTheAuthority) {
   };
   const runtime::TlsFiles mine = ours.Make("somebody");
   const Answer answer = ask(mine, {.patience_micros = 60'000'000});
-  EXPECT_TRUE(answer.done()) << answer.why;
+  EXPECT_TRUE(answer.ok()) << answer.why;
   runtime::TlsFiles strange = others.Make("somebody");
   EXPECT_EQ(ask(strange).outcome, Outcome::kRefused);
   strange.authority = mine.authority;

@@ -128,7 +128,7 @@ void MultiCaller::Transfer(uint64_t group, CallKind kind, std::string bytes, Don
   ProgressClock& clock = UseGroup(group).clock;
   clock.Begin(calls_);
   auto finish = [&clock, id = calls_, done = std::move(done)](Answer answer) {
-    clock.End(id, answer.done());
+    clock.End(id, answer.ok());
     done(std::move(answer));
   };
   Call(group, kind, std::move(bytes), std::move(finish), timeout_micros);

@@ -90,7 +90,7 @@ TEST(MultiCallerTest, FindsGroupsOnProcessesThatItWasNotGiven) {
 TEST(MultiCallerTest, FollowsAGroupThatMovesToANewProcess) {
   GroupsAndClient test;
   test.groups.Place(7, {1, 2, 3});
-  ASSERT_TRUE(test.Await(7, Kind::kPropose, "a").done());
+  ASSERT_TRUE(test.Await(7, Kind::kPropose, "a").ok());
   test.groups.Start(6, test.servers, "p6:1");
   test.groups.Place(7, {6});
   const int64_t start = test.clock.now_micros();
@@ -106,12 +106,12 @@ TEST(MultiCallerTest, OnASlowLinkOnlyAStuckTransferTimesOut) {
   test.groups.Place(7, {1});
   test.groups.Place(8, {1});
   test.groups.Place(9, {1}, /*has_leader=*/false);
-  ASSERT_TRUE(test.Await(7, Kind::kPropose, "a").done());
+  ASSERT_TRUE(test.Await(7, Kind::kPropose, "a").ok());
   test.micros_per_byte = 10;
   // Group 7 keeps five seconds of data on the link.
   std::function<void()> send = [&] {
     const auto done = [&](const Answer& answer) {
-      if (answer.done()) return send();
+      if (answer.ok()) return send();
       EXPECT_TRUE(absl::IsCancelled(answer.why)) << answer.why;
     };
     test.caller->Transfer(7, Kind::kPropose, std::string(10'000, 'x'), done, kTimeoutMicros);
@@ -132,10 +132,10 @@ TEST(MultiCallerTest, OnASlowLinkOnlyAStuckTransferTimesOut) {
 TEST(MultiCallerTest, StaleReadsRotateOverTheReplicas) {
   GroupsAndClient test;
   test.groups.Place(7, {2, 3, 5});
-  ASSERT_TRUE(test.Await(7, Kind::kPropose, "a").done());
+  ASSERT_TRUE(test.Await(7, Kind::kPropose, "a").ok());
   std::set<uint32_t> asked;
   for (int i = 0; i < 3; ++i) {
-    ASSERT_TRUE(test.Await(7, Kind::kReadStale, "").done());
+    ASSERT_TRUE(test.Await(7, Kind::kReadStale, "").ok());
     asked.insert(test.groups.last_process);
     test.caller->RotateStaleMember(7);
   }
@@ -153,7 +153,7 @@ TEST(MultiCallerTest, RefusesAnUnknownGroupBeforeTheTimeout) {
   EXPECT_TRUE(IsRefusal(test.Await(8, Kind::kReadStale, ""), absl::StatusCode::kFailedPrecondition, "destroyed"));
 
   test.clock.RunAfter(500'000, [&test] { test.groups.Place(9, {2}); });
-  EXPECT_TRUE(test.Await(9, Kind::kPropose, "a").done()) << "it is created while the request waits";
+  EXPECT_TRUE(test.Await(9, Kind::kPropose, "a").ok()) << "it is created while the request waits";
 }
 
 TEST(MultiCallerTest, GroupIsNotUnknownWhileAProcessIsUnreachable) {
@@ -175,7 +175,7 @@ TEST(MultiCallerTest, GroupWithoutALeaderDelaysNoOther) {
   for (int i = 0; i < 1000; ++i) {
     test.caller->Call(1, Kind::kPropose, "a", [&answers](Answer answer) { answers.push_back(std::move(answer)); });
   }
-  EXPECT_TRUE(test.Await(2, Kind::kPropose, "b").done());
+  EXPECT_TRUE(test.Await(2, Kind::kPropose, "b").ok());
   EXPECT_TRUE(answers.empty());
   ASSERT_TRUE(test.clock.RunUntil([&answers] { return answers.size() == 1000; }));
   EXPECT_TRUE(IsRefusal(answers[0], absl::StatusCode::kDeadlineExceeded, "no reachable process leads the group"));
@@ -184,12 +184,12 @@ TEST(MultiCallerTest, GroupWithoutALeaderDelaysNoOther) {
 TEST(MultiCallerTest, PipelinesLargeCommands) {
   GroupsAndClient test;
   test.groups.Place(7, {1});
-  ASSERT_TRUE(test.Await(7, Kind::kPropose, "first").done());
+  ASSERT_TRUE(test.Await(7, Kind::kPropose, "first").ok());
   const int64_t start = test.clock.now_micros();
   int done = 0;
   for (char letter = 'a'; letter < 'i'; ++letter) {
     test.caller->Call(7, Kind::kPropose, std::string(1 << 20, letter),
-                      [&done](const Answer& answer) { done += answer.done() ? 1 : 0; });
+                      [&done](const Answer& answer) { done += answer.ok() ? 1 : 0; });
   }
   ASSERT_TRUE(test.clock.RunUntil([&done] { return done == 8; }));
   EXPECT_LT(test.clock.now_micros() - start, 2 * runtime::FakeGroups::kCommitMicros);
@@ -208,10 +208,10 @@ TEST(MultiCallerTest, LateReplyDoesNotReachAGroupThatWasForgotten) {
   test.caller->Call(
       7, Kind::kReadLinearizable, "", [&read](Answer answer) { read = std::move(answer); }, 700);
   ASSERT_TRUE(test.clock.RunUntil([&read] { return read.has_value(); }));
-  ASSERT_FALSE(read->done());
+  ASSERT_FALSE(read->ok());
   test.clock.Advance(1);
   const int64_t start = test.clock.now_micros();
-  EXPECT_TRUE(test.Await(7, Kind::kReadLinearizable, "").done());
+  EXPECT_TRUE(test.Await(7, Kind::kReadLinearizable, "").ok());
   EXPECT_GT(test.clock.now_micros() - start, 2 * runtime::FakeGroups::kCommitMicros) << "it took the older reply";
 }
 
@@ -219,7 +219,7 @@ TEST(MultiCallerTest, CloseEndsAllSessionsAndAnswersPendingRequests) {
   GroupsAndClient test;
   for (uint64_t group = 1; group <= 3; ++group) {
     test.groups.Place(group, {1, 2});
-    ASSERT_TRUE(test.Await(group, Kind::kPropose, "a").done());
+    ASSERT_TRUE(test.Await(group, Kind::kPropose, "a").ok());
     ASSERT_EQ(test.groups.session_count(group), 1U);
   }
   absl::Status pending;
@@ -275,7 +275,7 @@ TEST(MultiCallerTest, CommandsTakeEffectOnceInTheirOwnGroupWhileGroupsMove) {
       const auto& [group, answer] = result;
       const std::vector<std::string>& words = test.groups.words(group);
       ASSERT_LE(std::ranges::count(words, word), answer.outcome == Outcome::kRefused ? 0 : 1) << "seed " << seed;
-      if (answer.done()) {
+      if (answer.ok()) {
         ASSERT_EQ(words.at(std::stoul(answer.reply) - 1), word) << "seed " << seed;
       }
       ++outcomes[answer.outcome];
@@ -284,9 +284,9 @@ TEST(MultiCallerTest, CommandsTakeEffectOnceInTheirOwnGroupWhileGroupsMove) {
       for (const std::string& word : test.groups.words(group)) ASSERT_EQ(answers.at(word).first, group);
     }
   }
-  EXPECT_GT(outcomes[Outcome::kDone], 6000);
+  EXPECT_GT(outcomes[Outcome::kOk], 6000);
   EXPECT_GT(outcomes[Outcome::kRefused], 0);
-  EXPECT_GT(outcomes[Outcome::kMayHaveHappened], 0);
+  EXPECT_GT(outcomes[Outcome::kUnknown], 0);
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "core/types.h"
 #include "runtime/codec/frame.h"
+#include "runtime/observers.h"
 
 namespace lockstep::runtime {
 
@@ -22,9 +23,6 @@ inline constexpr uint32_t kProtocolVersion = 2;
 // Processes that host many groups speak only this version, so they and single-group nodes refuse each other. Their
 // frames are described in extras/groups/host/transport/records.h.
 inline constexpr uint32_t kMultiGroupProtocolVersion = 1001;
-
-// What a connection carries: so that a snapshot never delays a heartbeat.
-enum class Channel : uint8_t { kMessages = 0, kSnapshots = 1 };
 
 struct Hello {
   uint32_t version_min = kProtocolVersion;

@@ -19,8 +19,6 @@
 
 namespace lockstep::runtime {
 
-using ReadLevel = ::lockstep::ReadLevel;
-
 // Headway says how a node's disks and links are getting on, so that a caller can tell a slow request from a stuck one.
 struct Headway {
   // The node's last timed entry took this long from its arrival in the log until it was applied.

@@ -13,21 +13,15 @@ enum class Outcome : uint8_t {
   kOk,       // The request took effect exactly once.
   kRefused,  // The request has not taken effect and never will, so it is safe to repeat.
   kUnknown,  // The request takes effect at most once, but the caller could not find out whether it did.
-
-  // Earlier releases used these names.
-  kDone = kOk,
-  kMayHaveHappened = kUnknown,
 };
 
-// A RequestAnswer reports whether a request took effect, and carries its reply or its error. Programs call it Answer
-// (answer.h).
-struct RequestAnswer {
+// An Answer reports whether a request took effect, and carries its reply or its error.
+struct Answer {
   Outcome outcome = Outcome::kRefused;
   absl::Status why;   // This status is OK if the outcome is kOk, and otherwise explains the failure.
   std::string reply;  // Holds the state machine's reply if the outcome is kOk.
 
   bool ok() const { return outcome == Outcome::kOk; }
-  bool done() const { return ok(); }  // Earlier releases used this name.
 };
 
 enum class ReadLevel : uint8_t {

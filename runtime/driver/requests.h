@@ -15,30 +15,11 @@
 #include "absl/status/statusor.h"
 #include "core/effect.h"
 #include "core/types.h"
-#include "runtime/driver/outcome.h"
+#include "runtime/driver/answer.h"
+#include "runtime/driver/driver_options.h"
 #include "runtime/driver/shared_resources.h"
 
 namespace lockstep::runtime {
-
-// The end of a request.
-struct Answer {
-  // OK: done. Unknown: it may have happened, or may yet. Any other error: it has not happened and will not.
-  absl::Status status;
-  effect::Reason reason = effect::Reason::kNone;
-  NodeId leader;      // The leader known here.
-  Index index = 0;    // Proposal, change: the entry's index, if done. Read: the state is of at least here.
-  std::string reply;  // The state machine's.
-
-  bool ok() const { return status.ok(); }
-
-  // Converts to the type that a Client returns too, so that a program needs to know only that one.
-  operator RequestAnswer() const {  // NOLINT(google-explicit-constructor)
-    if (status.ok()) return {Outcome::kDone, status, reply};
-    return {absl::IsUnknown(status) ? Outcome::kMayHaveHappened : Outcome::kRefused, status, reply};
-  }
-};
-
-using AnswerDone = std::function<void(Answer)>;
 
 // What to tell the caller: a status whose message says what happened and what to do.
 absl::Status StatusOf(const effect::Outcome& outcome);
@@ -55,13 +36,6 @@ struct Request {
   AnswerDone done;
   bool is_repeatable = false;  // kProposal: see Driver::ProposeRepeatable.
   LogPosition entry = {};      // kProposal: where the log has it, once it does.
-};
-
-struct RequestLimits {
-  size_t requests_max = 100'000;
-  uint64_t bytes_max = 256 << 20;
-  // Of one command; 0: as many as can be carried to the other nodes (limits.h).
-  uint64_t command_bytes_max = 0;
 };
 
 class Requests {

@@ -18,6 +18,7 @@
 #include "runtime/entropy.h"
 #include "runtime/files.h"
 #include "runtime/group/bootstrap/founding.h"
+#include "runtime/group/group_options.h"
 #include "runtime/storage/snapshots/file_snapshot_store.h"
 #include "runtime/storage/wal/log.h"
 
@@ -27,14 +28,6 @@ class StateMachine;
 
 // The file `identity` begins with this text if the directory is that of a GroupSet (extras/groups/host) instead of a node.
 inline constexpr const char* kProcessIdentityPrefix = "lockstep process, ";
-
-// A cluster of which a majority is lost for good, and whose data a node of a new cluster takes over (new_cluster.h).
-struct FormerCluster {
-  ClusterId cluster = 0;
-  // Applied after everything that its log holds, before all that comes: what the state machine has to know of the
-  // change.
-  std::vector<std::string> commands;
-};
 
 struct DataDirectoryOptions {
   LogIdentity identity;

@@ -28,6 +28,7 @@
 #include "absl/status/statusor.h"
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
+#include "runtime/driver/host.h"
 #include "runtime/driver/requests.h"
 #include "runtime/entropy.h"
 #include "runtime/files.h"

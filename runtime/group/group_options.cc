@@ -33,7 +33,7 @@ absl::Status CheckTimeouts(const GroupOptions& options) {
 }  // namespace
 
 bool IsEncoded(CommandEncoding encoding, std::string_view command) {
-  return encoding == CommandEncoding::kDetect ? IsMarkedSessionCommand(command) : encoding == CommandEncoding::kSession;
+  return encoding == CommandEncoding::kDetect && IsMarkedSessionCommand(command);
 }
 
 int64_t LeaseMicrosOf(const GroupOptions& options) {

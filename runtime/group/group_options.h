@@ -7,12 +7,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "core/configuration.h"
-#include "runtime/codec/hello.h"
-#include "runtime/driver/host.h"
-#include "runtime/group/data_directory.h"
+#include "runtime/driver/driver_options.h"
 
 namespace lockstep::runtime {
 
@@ -23,15 +22,19 @@ enum class CommandEncoding : uint8_t {
   kDetect,
   // Every command goes to the wrapped state machine. Choose this if commands can begin with bytes from untrusted users.
   kPlain,
-  // Every command already has a session header. Choose this if the program forwards commands that another process
-  // encoded with an earlier release of this library. Such commands lack the marker that kDetect looks for.
-  kSession,
 };
 
 // Returns true if `command` is to be passed to a SessionMachine unchanged, without adding a session header. That is
-// always so for kSession and never for kPlain. For kDetect, it is so if the command begins with a marked session
-// header.
+// never so for kPlain. For kDetect, it is so if the command begins with a marked session header.
 bool IsEncoded(CommandEncoding encoding, std::string_view command);
+
+// A cluster of which a majority is lost for good, and whose data a node of a new cluster takes over (new_cluster.h).
+struct FormerCluster {
+  uint64_t cluster = 0;
+  // Applied after everything that its log holds, before all that comes: what the state machine has to know of the
+  // change.
+  std::vector<std::string> commands;
+};
 
 struct GroupOptions {
   GroupOptions() {
@@ -43,7 +46,7 @@ struct GroupOptions {
   // ---- Identity. The data directory records the identity, and cannot be opened with a different one.
 
   // The cluster id is a random non-zero number, the same on all nodes. Nodes of other clusters are refused.
-  ClusterId cluster = 0;
+  uint64_t cluster = 0;
   // This id identifies the Raft group within its cluster. Several groups may share a cluster id.
   uint64_t group = 0;
   // Nodes are numbered from 1. A node that lost its disk returns with the next incarnation and an empty directory, and

@@ -9,13 +9,12 @@
 
 #include "absl/status/status.h"
 #include "core/state.h"
-#include "runtime/driver/host.h"
-#include "runtime/peers/peers.h"
+#include "runtime/observers.h"
 
 namespace lockstep::runtime {
 
-// Receives the events of the driver (driver/host.h) and of the peer connections (peers/peers.h), and the events
-// declared below. A callback must not call the node or the group: schedule such work with RunAfter.
+// Receives the events of the driver and of the peer connections (runtime/observers.h), and those declared below.
+// A callback must not call the node or the group: schedule such work with RunAfter.
 class NodeObserver : public DriverObserver, public PeersObserver {
  public:
   // Reports a change of this node's bootstrap status (NodeStatus::founding). Once that status has become OK, an error

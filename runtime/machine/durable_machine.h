@@ -26,7 +26,7 @@
 #include "absl/status/statusor.h"
 #include "core/log.h"
 #include "runtime/checkpoint.h"
-#include "runtime/snapshot_store.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
 

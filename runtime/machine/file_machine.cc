@@ -9,7 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "runtime/machine/map_machine.h"
 #include "runtime/machine/sessions.h"
-#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
 namespace {

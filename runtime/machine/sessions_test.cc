@@ -6,7 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "runtime/machine/map_machine.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
 namespace {

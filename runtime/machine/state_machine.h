@@ -20,8 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "core/types.h"
-#include "runtime/data_store.h"
-#include "runtime/snapshot_store.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
 
@@ -53,6 +52,7 @@ class TimedCommands {
   virtual SessionMachine* AsSessionMachine() { return nullptr; }
 };
 
+class DataStore;
 class DurableMachine;
 
 class StateMachine {

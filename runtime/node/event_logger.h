@@ -2,23 +2,15 @@
 #ifndef LOCKSTEP_RUNTIME_NODE_EVENT_LOGGER_H_
 #define LOCKSTEP_RUNTIME_NODE_EVENT_LOGGER_H_
 
-#include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "runtime/group/forwarding_observer.h"
+#include "runtime/node/node_options.h"
 
 namespace lockstep::runtime {
-
-enum class LogSeverity : uint8_t { kInfo, kWarning, kError };
-// `message` is one line without a line break.
-using LogFunction = std::function<void(LogSeverity severity, const std::string& message)>;
-
-// Writes a line with the time (UTC) and the severity to standard error. It is thread-safe.
-void LogToStandardError(LogSeverity severity, const std::string& message);
 
 // EventLogger logs a node's events and forwards them to the next observer. If a peer has the same problem
 // several times in a row, the problem is logged only once.

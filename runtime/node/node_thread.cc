@@ -101,13 +101,13 @@ absl::Status NodeThread::Read(std::string query, ReadLevel level, AnswerDone don
                                 "Read");
 }
 
-std::future<RequestAnswer> NodeThread::ProposeAsync(std::string command, int64_t timeout_micros) {
-  return impl_->requests.Begin<RequestAnswer>(0, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal(),
+std::future<lockstep::Answer> NodeThread::ProposeAsync(std::string command, int64_t timeout_micros) {
+  return impl_->requests.Begin<lockstep::Answer>(0, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal(),
                                               "Propose");
 }
 
-std::future<RequestAnswer> NodeThread::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->requests.Begin<RequestAnswer>(0, SharedBytes(std::move(query)), timeout_micros, impl_->Query(level),
+std::future<lockstep::Answer> NodeThread::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
+  return impl_->requests.Begin<lockstep::Answer>(0, SharedBytes(std::move(query)), timeout_micros, impl_->Query(level),
                                               "Read");
 }
 

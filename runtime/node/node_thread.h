@@ -43,8 +43,8 @@ class NodeThread final {
   absl::Status Propose(SharedBytes command, AnswerDone done, int64_t timeout_micros);
   absl::Status Read(std::string query, ReadLevel level, AnswerDone done, int64_t timeout_micros);
   // These do the same with a future, which also carries a refusal.
-  std::future<RequestAnswer> ProposeAsync(std::string command, int64_t timeout_micros);
-  std::future<RequestAnswer> ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros);
+  std::future<lockstep::Answer> ProposeAsync(std::string command, int64_t timeout_micros);
+  std::future<lockstep::Answer> ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros);
 
   // ---- Waiting, for `timeout_micros` at most; then the request is withdrawn and may have happened.
 
@@ -81,10 +81,10 @@ class NodeThread final {
   absl::Status Read(std::string query, ReadLevel level, AnswerDone done, CallTimeout timeout) {
     return Read(std::move(query), level, std::move(done), timeout.micros());
   }
-  std::future<RequestAnswer> ProposeAsync(std::string command, CallTimeout timeout) {
+  std::future<lockstep::Answer> ProposeAsync(std::string command, CallTimeout timeout) {
     return ProposeAsync(std::move(command), timeout.micros());
   }
-  std::future<RequestAnswer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) {
+  std::future<lockstep::Answer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) {
     return ReadAsync(std::move(query), level, timeout.micros());
   }
   Answer Propose(std::string command, CallTimeout timeout) { return Propose(std::move(command), timeout.micros()); }

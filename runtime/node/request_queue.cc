@@ -68,7 +68,7 @@ absl::Status RequestQueue::Push(Queued request, std::string_view verb) {
   const SpanId span = BeginRequest(verb, request.payload.view());
   if (span == 0) return Enqueue(std::move(request));
   request.done = [span, done = std::move(request.done)](Answer answer) {
-    EndRequest(span, RequestAnswer(answer).outcome, answer.status, answer.reply);
+    EndRequest(span, lockstep::Answer(answer).outcome, answer.status, answer.reply);
     done(std::move(answer));
   };
   absl::Status status = Enqueue(std::move(request));

@@ -16,15 +16,10 @@
 
 #include "absl/status/status.h"
 #include "runtime/message_sender.h"
+#include "runtime/observers.h"
 #include "runtime/peers/topic.h"
 
 namespace lockstep::runtime {
-
-// PeerTraffic counts the bytes exchanged with a peer since its present address became known.
-struct PeerTraffic {
-  uint64_t sent_bytes = 0;
-  uint64_t received_bytes = 0;
-};
 
 class GroupTransport : public MessageSender {
  public:

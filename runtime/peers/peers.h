@@ -30,6 +30,7 @@
 #include "runtime/entropy.h"
 #include "runtime/message_sender.h"
 #include "runtime/network.h"
+#include "runtime/observers.h"
 #include "runtime/peers/group_transport.h"
 #include "runtime/peers/topic.h"
 
@@ -77,19 +78,6 @@ inline constexpr uint32_t kMachineVersionBase = 1 << 16;
 
 // The name that a node's certificate must have, where connections are authenticated: "lockstep-node-3".
 std::string CertificateName(NodeId node);
-
-// Who is told of what concerns operators. None of it may call the peers.
-class PeersObserver {
- public:
-  virtual ~PeersObserver() = default;
-  virtual void OnConnected(NodeId, Channel) {}
-  // A connection to a node has ended (`was_up`), or could not be made.
-  virtual void OnDisconnected(NodeId peer, Channel, const absl::Status& why, bool /*was_up*/) {
-    OnTrouble("node " + ToString(peer), why);
-  }
-  // A connection ended or was refused; `whom` is a node or an address.
-  virtual void OnTrouble(const std::string& /*whom*/, const absl::Status&) {}
-};
 
 // A Multiplexer encodes and queues the messages of many groups itself, and uses Peers only for the connections.
 class Multiplexer {

@@ -7,10 +7,10 @@
 #include <string>
 #include <thread>
 
-#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/posix/faulty_calls.h"
 #include "runtime/posix/posix_files.h"
+#include "runtime/snapshot_source.h"
 #include "runtime/storage/snapshots/file_snapshot_store.h"
 #include "runtime/storage/wal/log.h"
 

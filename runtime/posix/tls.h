@@ -25,34 +25,6 @@ struct ssl_st;
 
 namespace lockstep::runtime {
 
-enum class TlsVerify : uint8_t {
-  kAlways,   // The other side shows a certificate that the authority has signed.
-  kIfShown,  // It need not show one.
-  kNever,    // Whatever it shows will do: secrecy without identity.
-};
-
-struct TlsPolicy {
-  TlsVerify verify = TlsVerify::kAlways;
-  bool allows_tls_1_2 = false;
-  // Offers HTTP/2 and HTTP/1.1 to clients (ALPN), and lets them resume their sessions.
-  bool speaks_http = false;
-  // Servers: whoever begins in the clear is served in the clear.
-  bool accepts_plain = false;
-  // As OpenSSL names them, by commas; empty: its own choice. Of TLS 1.2.
-  std::string ciphers;
-  // Callers: the server's certificate must be valid for the host that was called.
-  bool checks_host = false;
-  // Servers: whoever calls must show a certificate that is one for servers too. Between nodes that tells them from
-  // clients, where one authority signs for both.
-  bool refuses_clients = false;
-  // The other side's certificate must have one of these common names, and be valid for one of these hosts; empty: any.
-  std::vector<std::string> common_names;
-  std::vector<std::string> hosts;
-  // The context makes only outgoing gRPC connections. It offers HTTP/2 (ALPN), needs no certificate of its own, and
-  // trusts the system's authorities if TlsFiles::authority is empty.
-  bool is_grpc_client = false;
-};
-
 // What operators are told.
 enum class TlsEvent : uint8_t {
   kRefused,   // Somebody who called: not accepted, or no longer.

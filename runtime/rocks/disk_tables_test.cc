@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
+
 
 namespace lockstep::runtime {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 #include "sim/own/modelled_application.h"
 #include "sim/own/quoted.h"
 

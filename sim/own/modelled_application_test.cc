@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 #include "sim/observer.h"
 #include "sim/swarm.h"
 

@@ -9,10 +9,10 @@
 #include <thread>
 #include <vector>
 
-#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "runtime/rocks/storage_environment.h"
+#include "runtime/snapshot_source.h"
 #include "sim/choices.h"
 #include "sim/rocks/disk_tables_options.h"
 #include "sim/rocks/rocksdb_hooks.h"

@@ -8,10 +8,10 @@
 
 #include "base/crc32c.h"
 #include "base/little_endian.h"
-#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_files.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
 namespace {

@@ -14,10 +14,10 @@
 #include "kvsm/model/tape.h"
 #include "runtime/group/data_directory.h"
 #include "runtime/group/offline_files.h"
-#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_files.h"
+#include "runtime/snapshot_source.h"
 #include "server/etcd/restore/raised_image.h"
 #include "server/etcd/restore/restored_image.h"
 

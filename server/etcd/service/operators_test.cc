@@ -10,7 +10,7 @@
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/image.h"
 #include "kvsm/memory/memory_engine.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 #include "server/etcd/files/bbolt_reader.h"
 #include "server/etcd/files/etcd_state.h"
 #include "server/etcd/service/member_id.h"

@@ -9,7 +9,7 @@
 #include "core/check.h"
 #include "kvsm/image.h"
 #include "runtime/machine/epoch.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 #include "server/etcd/service/keys.h"
 #include "server/store/kv_machine.h"
 

@@ -10,7 +10,7 @@
 #include "kvsm/cluster_version.h"
 #include "kvsm/testing/engines.h"
 #include "kvsm/testing/znode_writer.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 #include "server/etcd/files/bbolt_reader.h"
 #include "server/etcd/files/etcd_backup.h"
 #include "server/etcd/files/etcd_state.h"

@@ -9,10 +9,10 @@
 #include "core/check.h"
 #include "runtime/codec/hello.h"
 #include "runtime/codec/message_codec.h"
-#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_files.h"
+#include "runtime/snapshot_source.h"
 #include "runtime/storage/snapshots/file_snapshot_store.h"
 #include "runtime/storage/wal/log.h"
 

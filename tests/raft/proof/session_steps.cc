@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/machine/sessions.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 #include "sim/choices.h"
 
 namespace lockstep::proof {

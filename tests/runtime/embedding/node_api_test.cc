@@ -184,25 +184,25 @@ TEST_F(NodeApiTest, TheNodeWorksWhileAHandlerIsBlocked) {
 TEST_F(NodeApiTest, EachCallHasItsOwnTimeout) {
   NodeThread& node = StartReady(1);
   Client client({members_[1].client_address}, {.patience_micros = kTimeout});
-  ASSERT_TRUE(client.Propose("x").done());
+  ASSERT_TRUE(client.Propose("x").ok());
   std::unique_lock blocked(members_[1].counter->gate);
   std::future<Answer> patient = node.ProposeAsync("wait", INT64_MAX);
   // Reads need not wait for the command until it is committed.
   ASSERT_TRUE(Eventually([this] { return members_[1].counter->has_reached_gate.load(); }));
-  EXPECT_EQ(node.ProposeAsync("x", 50'000).get().outcome, Outcome::kMayHaveHappened);
-  EXPECT_FALSE(node.ReadAsync("", ReadLevel::kLinearizable, 50'000).get().done());
+  EXPECT_EQ(node.ProposeAsync("x", 50'000).get().outcome, Outcome::kUnknown);
+  EXPECT_FALSE(node.ReadAsync("", ReadLevel::kLinearizable, 50'000).get().ok());
   std::future<Answer> patient_client = client.ProposeAsync("x");
   EXPECT_EQ(client.Read("", ReadLevel::kLinearizable, 50'000).why.code(), absl::StatusCode::kDeadlineExceeded);
   blocked.unlock();
   EXPECT_EQ(patient.get().reply, "2");
-  EXPECT_TRUE(patient_client.get().done());
+  EXPECT_TRUE(patient_client.get().ok());
 }
 
 TEST_F(NodeApiTest, ABadQueryFailsOnceAndAClientEndsItsSession) {
   NodeThread& node = StartReady(1);
   {
     Client client({members_[1].client_address}, {});
-    ASSERT_TRUE(client.Propose("x").done());
+    ASSERT_TRUE(client.Propose("x").ok());
     const Answer answer = client.Read("throw");
     EXPECT_EQ(answer.outcome, Outcome::kRefused);
     EXPECT_THAT(std::string(answer.why.message()), HasSubstr("a bad query"));

@@ -133,7 +133,7 @@ class Creator {
         outcomes_[name] = answer.outcome;
         // If the create command were applied twice, the reply would say that the file already exists.
         EXPECT_EQ(answer.reply, "") << name;
-        if (answer.done()) {
+        if (answer.ok()) {
           longest_pause_ = std::max(longest_pause_, SecondsSince(last_));
           last_ = Clock::now();
           ++done_;
@@ -182,14 +182,14 @@ TEST_F(InodesTest, NothingIsLostOrDoneTwiceWhenPrimariesAreKilled) {
             << pauses[pauses.size() * 9 / 10] << " s, at most " << pauses.back() << " s" << std::endl;
 
   const Answer list = first.Read("/");
-  ASSERT_TRUE(list.done()) << list.why;
+  ASSERT_TRUE(list.ok()) << list.why;
   std::map<std::string, int> there;
   std::istringstream names(list.reply);
   for (std::string name; std::getline(names, name);) ++there[name];
   size_t done = 0;
   for (const Creator& creator : creators) {
     for (const auto& [name, outcome] : creator.outcomes()) {
-      if (outcome == Outcome::kDone) {
+      if (outcome == Outcome::kOk) {
         ++done;
         EXPECT_EQ(there[name], 1) << name << " was acknowledged";
       }
