@@ -15,6 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "cli/arguments.h"
 #include "cli/verbs.h"
+#include "extras/groups/host/component_options.h"
 #include "extras/groups/objects/stored_objects.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/folders.h"

@@ -19,6 +19,7 @@
 #include "runtime/log_store.h"
 #include "runtime/network.h"
 #include "runtime/peers/peers.h"
+#include "runtime/snapshot_store.h"
 
 namespace lockstep::runtime {
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "extras/groups/host/component_options.h"
 #include "extras/groups/host/inventory.h"
 #include "extras/groups/host/log_budget.h"
 #include "extras/groups/host/process_directory.h"

@@ -25,7 +25,6 @@
 #include "absl/status/statusor.h"
 #include "core/configuration.h"
 #include "extras/groups/host/environment.h"
-#include "extras/groups/host/group_id.h"
 #include "extras/groups/host/group_set_options.h"
 #include "extras/groups/host/replica_machine.h"
 #include "extras/groups/host/transport/multi_transport.h"
@@ -42,42 +41,12 @@ inline constexpr size_t kKindBytesMax = 1024;
 // the id of the first replica (generation 0) that its process hosts for the group.
 Configuration FoundersOn(const std::vector<NodeId>& processes);
 
-enum class ReplicaPhase : uint8_t {
-  kCreating,  // The replica's creation is not yet durable in the shared log.
-  kRunning,   // The replica has been opened. Its Group's status reports later failures.
-  kFailed,    // The replica could not be opened. Its data stays until it is removed.
-  kRemoving,  // The replica has stopped, and its data is being deleted.
-};
-
-struct ReplicaStatus {
-  GroupId group = 0;
-  NodeId id;
-  std::string kind;
-  ReplicaPhase phase = ReplicaPhase::kCreating;
-  absl::Status failure;         // Holds the reason for kFailed, or the last error of a removal that is being retried.
-  NodeStatus node;              // Holds the replica's Raft status. It is meaningful only in phase kRunning.
-  uint64_t log_live_bytes = 0;  // Counts the bytes of the replica's live records in the shared log.
-  MachineReport machine = {};
-  bool was_forced = false;  // ForceRestart has made this replica its group's only member at some time.
-
-  // Returns the reason why the replica could not be opened or has stopped, or OK.
-  const absl::Status& stopped() const { return failure.ok() ? node.stopped : failure; }
-  // Returns the first reason why this replica cannot serve all requests, or OK.
-  absl::Status health() const;
-};
-
 // GroupSetUsage reports the current use of the budgets in GroupSetOptions.
 struct GroupSetUsage {
   uint64_t replicas = 0;
   uint64_t requests = 0;
   uint64_t request_bytes = 0;
   uint64_t payload_cache_bytes = 0;
-};
-
-// Specifies whether RemoveReplica may remove a replica that is still a voter of its group.
-enum class Removal : uint8_t {
-  kIfNotVoter,  // The removal of a running voter is refused.
-  kForced,      // Even a voter is removed. To its group, this looks as if the replica had lost its disk.
 };
 
 class GroupSet final {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "core/state.h"
-#include "extras/groups/host/group_id.h"
+#include "extras/groups/host/group_set_options.h"
 
 namespace lockstep::runtime {
 

@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "base/crc32c.h"
 #include "extras/groups/host/bulk_identity.h"
+#include "extras/groups/host/component_options.h"
 #include "runtime/group/data_directory.h"
 #include "runtime/remedy.h"
 

@@ -17,7 +17,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "extras/groups/host/environment.h"
-#include "extras/groups/host/group_id.h"
 #include "extras/groups/host/group_set_options.h"
 #include "extras/groups/shared_log/shared_log.h"
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "extras/groups/host/component_options.h"
 #include "extras/groups/host/kind_guard.h"
 #include "extras/groups/host/process_directory.h"
 #include "runtime/group/forwarding_observer.h"

@@ -1,28 +1,31 @@
-// This header declares the interface through which a GroupSet obtains the state machine of each replica.
+// This header declares the interface through which a process obtains the state machine of each replica, and the
+// status that it reports of a replica.
 #ifndef LOCKSTEP_EXTRAS_GROUPS_HOST_REPLICA_MACHINE_H_
 #define LOCKSTEP_EXTRAS_GROUPS_HOST_REPLICA_MACHINE_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "core/types.h"
-#include "extras/groups/host/group_id.h"
 #include "extras/groups/host/group_set_options.h"
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
 #include "runtime/files.h"
-#include "runtime/log_store.h"
+#include "runtime/group/observer.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/machine/state_machine.h"
-#include "runtime/snapshot_store.h"
 
 namespace lockstep::runtime {
 
+class BulkBackup;
 class Group;
+class SnapshotStore;
 struct DataDisk;
 
 // Describes a replica to the factory of its state machine. This object and all that it refers to outlive the
@@ -70,33 +73,34 @@ struct MachineReport {
   uint64_t needed_bytes = 0;
 };
 
-// SurvivorLog is the stored state of a replica that is being restarted by force. All of its log counts as committed,
-// and the log continues the current snapshot.
-struct SurvivorLog {
-  // Reads commands that are in the log itself. The callback does not run if the replica stops.
-  using Read = std::function<void(Index first, Index last, LogStore::ReadDone)>;
-
-  const StoredLog& stored;  // The reference is valid only during the call.
-  Read read;
-  SnapshotStore& snapshots;
-  ConfigurationEntry configuration;  // A snapshot of the whole log gets this configuration.
+enum class ReplicaPhase : uint8_t {
+  kCreating,  // The replica's creation is not yet durable in the shared log.
+  kRunning,   // The replica has been opened. `ReplicaStatus::node` reports later failures.
+  kFailed,    // The replica could not be opened. Its data stays until it is removed.
+  kRemoving,  // The replica has stopped, and its data is being deleted.
 };
 
-// BulkBackup copies the bulk data that a state machine's snapshots only refer to. A completion never runs within the
-// call that takes it.
-class BulkBackup {
- public:
-  virtual ~BulkBackup() = default;
+struct ReplicaStatus {
+  GroupId group = 0;
+  NodeId id;
+  std::string kind;
+  ReplicaPhase phase = ReplicaPhase::kCreating;
+  absl::Status failure;         // Holds the reason for kFailed, or the last error of a removal that is being retried.
+  NodeStatus node;              // Holds the replica's Raft status. It is meaningful only in phase kRunning.
+  uint64_t log_live_bytes = 0;  // Counts the bytes of the replica's live records in the shared log.
+  MachineReport machine = {};
+  bool was_forced = false;  // ForceRestart has made this replica its group's only member at some time.
 
-  // Calls `save_state`, which writes the file `backup` to `destination`, and then adds the data that this file refers
-  // to. `done` gets Unknown if the replica stops meanwhile.
-  virtual void Save(Files& destination, std::function<void(Completion)> save_state, Completion done) = 0;
-  // Durably stores the data of `backup`, including those of its log entries that belong in the DataStore. It is called
-  // before the replica starts.
-  virtual void Restore(Files& backup, Completion done) = 0;
-  // Takes a snapshot of the whole log if the DataStore has lost data that the log needs, and otherwise does nothing. A
-  // forced restart calls it before the replica starts. This completion may run within the call.
-  virtual void Salvage(const SurvivorLog& /*log*/, Completion done) { done(absl::OkStatus()); }
+  // Returns the reason why the replica could not be opened or has stopped, or OK.
+  const absl::Status& stopped() const { return failure.ok() ? node.stopped : failure; }
+  // Returns the first reason why this replica cannot serve all requests, or OK.
+  absl::Status health() const;
+};
+
+// Specifies whether RemoveReplica may remove a replica that is still a voter of its group.
+enum class Removal : uint8_t {
+  kIfNotVoter,  // The removal of a running voter is refused.
+  kForced,      // Even a voter is removed. To its group, this looks as if the replica had lost its disk.
 };
 
 // Owns the state machine of one replica. All methods are called on the scheduler's thread. The object is destroyed
@@ -109,6 +113,12 @@ class ReplicaMachine {
   virtual StateMachine& machine() = 0;
   // Adjusts a copy of GroupSetOptions::replica before the replica starts.
   virtual void AdjustOptions(ReplicaOptions& /*options*/) {}
+  // Describes the state machine to operators. It is called about once a second, also before OnStarted, and must be
+  // brief.
+  virtual MachineReport Report() const { return {}; }
+
+  // ---- Object groups use the remaining methods. The types that these only declare are not installed.
+
   // Returns the snapshot store that the replica uses. An override may return a wrapper that forwards to `store`,
   // which outlives this object.
   virtual SnapshotStore& WrapSnapshots(SnapshotStore& store) { return store; }
@@ -120,9 +130,6 @@ class ReplicaMachine {
   virtual void OnStarted(Group& /*group*/) {}
   // Reports that the replica's Group is about to be destroyed. Background work that is queued from now on never runs.
   virtual void OnStopping() {}
-  // Describes the state machine to operators. It is called about once a second, also before OnStarted, and must be
-  // brief.
-  virtual MachineReport Report() const { return {}; }
   // Returns null unless the state machine's snapshots are incomplete (StateMachine::snapshots_are_complete).
   virtual BulkBackup* bulk_backup() { return nullptr; }
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "extras/groups/host/bulk_backup.h"
 #include "extras/groups/host/process_directory.h"
 #include "extras/groups/host/replica.h"
 #include "runtime/driver/driver.h"

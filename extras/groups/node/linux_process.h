@@ -15,7 +15,7 @@
 #include "extras/groups/host/group_set.h"
 #include "extras/groups/host/placement/placement.h"
 #include "extras/groups/node/backup_directories.h"
-#include "extras/groups/node/multi_node_options.h"
+#include "extras/groups/node/multi_node.h"
 #include "extras/groups/node/observers.h"
 #include "runtime/node/node_metrics.h"
 #include "runtime/node/node_vitals.h"
@@ -24,6 +24,7 @@
 #include "runtime/posix/posix_entropy.h"
 #include "runtime/posix/posix_files.h"
 #include "runtime/posix/tcp_network.h"
+#include "runtime/posix/tls.h"
 #include "runtime/posix/worker_pool.h"
 
 namespace lockstep::runtime {

@@ -60,11 +60,11 @@ MultiNode::~MultiNode() {
 // ---- Creating and removing replicas ----------------------------------------------------------------------
 
 absl::Status MultiNode::CreateGroup(GroupId group, const std::string& kind, const std::vector<NodeId>& founders,
-                                    int64_t timeout_micros) {
+                                    CallTimeout timeout) {
   if (std::ranges::any_of(founders, [](NodeId id) { return id.incarnation > kProcessIncarnationMax; })) {
     return absl::InvalidArgumentError("`founders` must be ids of processes, as in MultiNodeOptions::id");
   }
-  return impl_->AwaitOnSet(timeout_micros, [group, kind, founders](GroupSet& groups, AnswerDone done) {
+  return impl_->AwaitOnSet(timeout.micros(), [group, kind, founders](GroupSet& groups, AnswerDone done) {
     groups.CreateGroup(group, kind, FoundersOn(founders), AsReplicaDone(std::move(done)));
   });
 }
@@ -73,10 +73,10 @@ bool MultiNode::HasHosted(GroupId group) {
   return impl_->Get([&] { return impl_->groups().log().Find(group).state != LoggedGroup::State::kUnknown; });
 }
 
-absl::StatusOr<NewReplica> MultiNode::AddReplica(GroupId group, const std::string& kind, int64_t timeout_micros) {
+absl::StatusOr<NewReplica> MultiNode::AddReplica(GroupId group, const std::string& kind, CallTimeout timeout) {
   const auto replica = std::make_shared<NewReplica>();
   const absl::Status status =
-      impl_->AwaitOnSet(timeout_micros, [group, kind, replica](GroupSet& groups, AnswerDone done) {
+      impl_->AwaitOnSet(timeout.micros(), [group, kind, replica](GroupSet& groups, AnswerDone done) {
         replica->address = groups.announced_address();
         groups.AddReplica(group, kind, [replica, done = std::move(done)](const absl::StatusOr<NodeId>& id) {
           replica->id = id.value_or(kNoNode);
@@ -87,53 +87,53 @@ absl::StatusOr<NewReplica> MultiNode::AddReplica(GroupId group, const std::strin
   return *replica;
 }
 
-absl::Status MultiNode::RemoveReplica(GroupId group, Removal removal, int64_t timeout_micros) {
-  return impl_->AwaitOnSet(timeout_micros, [group, removal](GroupSet& groups, AnswerDone done) {
+absl::Status MultiNode::RemoveReplica(GroupId group, Removal removal, CallTimeout timeout) {
+  return impl_->AwaitOnSet(timeout.micros(), [group, removal](GroupSet& groups, AnswerDone done) {
     groups.RemoveReplica(group, removal, AsCompletion(std::move(done)));
   });
 }
 
-absl::Status MultiNode::DestroyGroup(GroupId group, int64_t timeout_micros) {
-  return impl_->AwaitOnSet(timeout_micros, [group](GroupSet& groups, AnswerDone done) {
+absl::Status MultiNode::DestroyGroup(GroupId group, CallTimeout timeout) {
+  return impl_->AwaitOnSet(timeout.micros(), [group](GroupSet& groups, AnswerDone done) {
     groups.DestroyGroup(group, AsCompletion(std::move(done)));
   });
 }
 
 // ---- Commands and queries --------------------------------------------------------------------------------
 
-Answer MultiNode::Propose(GroupId group, std::string command, int64_t timeout_micros) {
-  return impl_->requests.Await(group, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal(group));
+Answer MultiNode::Propose(GroupId group, std::string command, CallTimeout timeout) {
+  return impl_->requests.Await(group, SharedBytes(std::move(command)), timeout.micros(), impl_->Proposal(group));
 }
 
-Answer MultiNode::Read(GroupId group, std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->requests.Await(group, SharedBytes(std::move(query)), timeout_micros, impl_->Query(group, level));
+Answer MultiNode::Read(GroupId group, std::string query, ReadLevel level, CallTimeout timeout) {
+  return impl_->requests.Await(group, SharedBytes(std::move(query)), timeout.micros(), impl_->Query(group, level));
 }
 
-absl::Status MultiNode::Propose(GroupId group, SharedBytes command, AnswerDone done, int64_t timeout_micros) {
-  return impl_->requests.Submit(group, std::move(command), timeout_micros, impl_->Proposal(group), std::move(done));
-}
-
-absl::Status MultiNode::Read(GroupId group, std::string query, ReadLevel level, AnswerDone done,
-                             int64_t timeout_micros) {
-  return impl_->requests.Submit(group, SharedBytes(std::move(query)), timeout_micros, impl_->Query(group, level),
+absl::Status MultiNode::Propose(GroupId group, std::string command, AnswerDone done, CallTimeout timeout) {
+  return impl_->requests.Submit(group, SharedBytes(std::move(command)), timeout.micros(), impl_->Proposal(group),
                                 std::move(done));
 }
 
-std::future<RequestAnswer> MultiNode::ProposeAsync(GroupId group, std::string command, CallTimeout timeout) {
-  return impl_->requests.Begin<RequestAnswer>(group, SharedBytes(std::move(command)), timeout.micros(),
-                                              impl_->Proposal(group));
+absl::Status MultiNode::Read(GroupId group, std::string query, ReadLevel level, AnswerDone done, CallTimeout timeout) {
+  return impl_->requests.Submit(group, SharedBytes(std::move(query)), timeout.micros(), impl_->Query(group, level),
+                                std::move(done));
 }
 
-std::future<RequestAnswer> MultiNode::ReadAsync(GroupId group, std::string query, ReadLevel level,
-                                                CallTimeout timeout) {
-  return impl_->requests.Begin<RequestAnswer>(group, SharedBytes(std::move(query)), timeout.micros(),
-                                              impl_->Query(group, level));
+std::future<lockstep::Answer> MultiNode::ProposeAsync(GroupId group, std::string command, CallTimeout timeout) {
+  return impl_->requests.Begin<lockstep::Answer>(group, SharedBytes(std::move(command)), timeout.micros(),
+                                                 impl_->Proposal(group));
 }
 
-absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
+std::future<lockstep::Answer> MultiNode::ReadAsync(GroupId group, std::string query, ReadLevel level,
+                                                   CallTimeout timeout) {
+  return impl_->requests.Begin<lockstep::Answer>(group, SharedBytes(std::move(query)), timeout.micros(),
+                                                 impl_->Query(group, level));
+}
+
+absl::Status MultiNode::WaitUntilReady(GroupId group, CallTimeout timeout) {
   constexpr int64_t kRetryMicros = 10'000;
   if (absl::Status status = impl_->thread.CheckMayWait(); !status.ok()) return status;
-  const int64_t deadline = impl_->requests.Deadline(timeout_micros);
+  const int64_t deadline = impl_->requests.Deadline(timeout.micros());
   while (true) {
     const absl::StatusOr<ReplicaStatus> replica = status(group);
     if (!replica.ok()) return replica.status();
@@ -155,7 +155,7 @@ absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
 
 // ---- Backups ---------------------------------------------------------------------------------------------
 
-Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel level, int64_t timeout_micros) {
+Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel level, CallTimeout timeout) {
   if (absl::Status status = impl_->thread.CheckMayWait(); !status.ok()) return {.status = status};
   if (const auto replica = status(group); !replica.ok()) return {.status = replica.status()};
   const auto place = impl_->process.backups().Open(directory, /*writes=*/true);
@@ -164,14 +164,14 @@ Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel 
     impl.groups().Backup(group, *place.files, level, Closing(place, std::move(done)));
     return RequestQueue::kNotCancellable;
   };
-  return impl_->requests.Await(group, {}, timeout_micros, start);
+  return impl_->requests.Await(group, {}, timeout.micros(), start);
 }
 
 absl::Status MultiNode::RestoreGroup(GroupId group, const std::string& kind, const std::string& directory,
-                                     int64_t timeout_micros) {
+                                     CallTimeout timeout) {
   const auto place = impl_->process.backups().Open(directory, /*writes=*/false);
   if (!place.ok()) return place.status();
-  return impl_->AwaitOnSet(timeout_micros, [group, kind, place = *place](GroupSet& groups, AnswerDone done) {
+  return impl_->AwaitOnSet(timeout.micros(), [group, kind, place = *place](GroupSet& groups, AnswerDone done) {
     groups.RestoreGroup(group, kind, *place.files, AsReplicaDone(Closing(place, std::move(done))));
   });
 }

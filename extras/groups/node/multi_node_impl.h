@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "extras/groups/host/group_set.h"
 #include "extras/groups/node/linux_process.h"
 #include "extras/groups/node/multi_node.h"
 #include "runtime/node/request_queue.h"

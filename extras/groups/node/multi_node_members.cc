@@ -1,5 +1,4 @@
 // This file implements MultiNode's changes of membership and leadership.
-#include <chrono>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -72,46 +71,42 @@ void HandOverAll(GroupSet& groups, AnswerDone done) {
 
 }  // namespace
 
-Answer MultiNode::AddMember(GroupId group, const NewReplica& replica, int64_t timeout_micros) {
+Answer MultiNode::AddMember(GroupId group, const NewReplica& replica, CallTimeout timeout) {
   if (absl::Status status = CheckAddress("address", replica.address, true); !status.ok()) return {.status = status};
-  return impl_->requests.Await(group, {}, timeout_micros,
+  return impl_->requests.Await(group, {}, timeout.micros(),
                                impl_->OnGroup(group, [replica](Group& running, AnswerDone done) {
                                  running.AddMember(replica.id, replica.address, std::move(done));
                                  return kNotCancellable;
                                }));
 }
 
-Answer MultiNode::Promote(GroupId group, uint32_t process, int64_t timeout_micros) {
+Answer MultiNode::Promote(GroupId group, uint32_t process, CallTimeout timeout) {
   const auto start = [](Group& running, NodeId member, AnswerDone done) {
     running.Promote(member, std::move(done));
     return kNotCancellable;
   };
-  return impl_->requests.Await(group, {}, timeout_micros,
+  return impl_->requests.Await(group, {}, timeout.micros(),
                                impl_->OnGroup(group, OnMember(process, Pick::kNewest, start)));
 }
 
-Answer MultiNode::RemoveMember(GroupId group, uint32_t process, int64_t timeout_micros) {
+Answer MultiNode::RemoveMember(GroupId group, uint32_t process, CallTimeout timeout) {
   const auto start = [](Group& running, NodeId member, AnswerDone done) {
     running.Remove(member, std::move(done));
     return kNotCancellable;
   };
-  return impl_->requests.Await(group, {}, timeout_micros,
+  return impl_->requests.Await(group, {}, timeout.micros(),
                                impl_->OnGroup(group, OnMember(process, Pick::kOldest, start)));
 }
 
-Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros) {
+Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, CallTimeout timeout) {
   const auto start = [](Group& running, NodeId member, AnswerDone done) {
     // If the leadership is to move to this replica and it already leads, succeed once a quorum has confirmed its
     // leadership. That makes it safe to retry a transfer.
     const bool leads = running.state().role == Role::kLeader && member == running.options().id;
     return leads ? running.AwaitCurrentState(std::move(done)) : running.TransferLeadership(member, std::move(done));
   };
-  return impl_->requests.Await(group, {}, timeout_micros,
+  return impl_->requests.Await(group, {}, timeout.micros(),
                                impl_->OnGroup(group, OnMember(process, Pick::kNewest, start)));
-}
-
-Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {
-  return MoveReplica(group, from, to, std::chrono::microseconds(timeout_micros), /*voters=*/0);
 }
 
 Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, CallTimeout timeout,
@@ -130,8 +125,8 @@ Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to
   return impl_->requests.Await(group, {}, timeout.micros(), impl_->OnGroup(group, start));
 }
 
-absl::Status MultiNode::HandOver(int64_t timeout_micros) {
-  const int64_t deadline = impl_->requests.Deadline(timeout_micros);
+absl::Status MultiNode::HandOver(CallTimeout timeout) {
+  const int64_t deadline = impl_->requests.Deadline(timeout.micros());
   // Repeat the pass over all groups until one finds no leadership to transfer, because a transfer that was already
   // under way can make this process a leader during a pass.
   for (bool is_first = true;; is_first = false) {

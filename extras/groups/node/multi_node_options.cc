@@ -1,8 +1,10 @@
-#include "extras/groups/node/multi_node_options.h"
-
+// This file checks MultiNodeOptions.
 #include <filesystem>
 #include <system_error>
 
+#include "extras/groups/host/component_options.h"
+#include "extras/groups/host/placement/placement.h"
+#include "extras/groups/node/multi_node.h"
 #include "runtime/node/addresses.h"
 
 namespace lockstep::runtime {

@@ -6,7 +6,8 @@
 #include <string>
 
 #include "extras/groups/host/environment.h"
-#include "extras/groups/node/multi_node_options.h"
+#include "extras/groups/node/multi_node.h"
+#include "runtime/node/event_logger.h"
 
 namespace lockstep::runtime {
 

@@ -10,6 +10,7 @@
 #include <memory>
 #include <vector>
 
+#include "extras/groups/host/bulk_backup.h"
 #include "extras/groups/host/replica_machine.h"
 #include "extras/groups/objects/object_table.h"
 #include "extras/groups/objects/pack_label.h"

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "extras/groups/host/bulk_backup.h"
 #include "extras/groups/host/replica_machine.h"
 #include "extras/groups/objects/chunk_fetcher.h"
 #include "extras/groups/objects/log_salvager.h"

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "extras/groups/objects/object_inspection.h"
 #include "extras/groups/objects/testing/object_cluster.h"
 
 namespace lockstep::runtime::objects {
@@ -50,7 +51,7 @@ class ObjectFaultsTest : public ObjectCluster, public testing::WithParamInterfac
     // contacted a peer yet, so it cannot have fetched any.
     for (int key = 0; key < kKeys; ++key) {
       const std::string name = absl::StrCat(key);
-      if (ReplicaAt(at).EntriesOf(name).has_value()) {
+      if (EntriesOf(ReplicaAt(at), name).has_value()) {
         ASSERT_TRUE(Stores(at, name)) << name << " at " << at;
       }
     }

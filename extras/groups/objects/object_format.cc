@@ -197,7 +197,7 @@ std::string EncodeReadReplyHeader(const ObjectInfo& object, uint32_t crc32c) {
   return reply;
 }
 
-std::string EncodeListReply(const ListReply& list) {
+std::string EncodeListReply(const ObjectPage& list) {
   std::string reply(1, '\0');
   AppendVarint(reply, list.has_more ? 1 : 0);
   for (const ObjectInfo& object : list.objects) AppendInfo(reply, object);
@@ -228,10 +228,10 @@ absl::StatusOr<ReadReply> DecodeReadReply(std::string_view reply) {
   return read;
 }
 
-absl::StatusOr<ListReply> DecodeListReply(std::string_view reply) {
+absl::StatusOr<ObjectPage> DecodeListReply(std::string_view reply) {
   FieldReader reader(reply);
   if (absl::Status status = TakeStatus(reader); !status.ok()) return status;
-  ListReply list;
+  ObjectPage list;
   list.has_more = reader.Number() != 0;
   while (reader.ok() && !reader.done()) list.objects.push_back(TakeInfo(reader));
   if (!reader.ok()) return MalformedReply();

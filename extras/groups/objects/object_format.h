@@ -17,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "extras/groups/objects/object_types.h"
 
 namespace lockstep::runtime::objects {
 
@@ -32,15 +33,6 @@ inline constexpr size_t kListObjectsMax = 1000;   // Limits the objects that one
 
 // The client chooses a random id for each upload. The first Chunk command with that id starts the upload.
 using UploadId = uint64_t;
-
-struct ObjectInfo {
-  std::string key;
-  uint64_t version = 0;  // The version is the NameOfEntry of the command that created the object, and is never 0.
-  uint64_t length = 0;
-  uint32_t crc32c = 0;  // The checksum covers the whole object.
-
-  friend bool operator==(const ObjectInfo&, const ObjectInfo&) = default;
-};
 
 // Returns the checksum of the concatenation of two strings, given their checksums and the length of the second.
 uint32_t CombineCrc32c(uint32_t first, uint32_t second, uint64_t second_bytes);
@@ -92,16 +84,11 @@ struct ReadReply {
   std::string_view bytes;  // The view points into the encoded reply.
 };
 
-struct ListReply {
-  std::vector<ObjectInfo> objects;
-  bool has_more = false;
-};
-
 absl::Status DecodeStatusReply(std::string_view reply);
 absl::StatusOr<ObjectInfo> DecodeInfoReply(std::string_view reply);
 // Decodes the reply to a Read. It also returns DataLoss if the bytes do not match their checksum.
 absl::StatusOr<ReadReply> DecodeReadReply(std::string_view reply);
-absl::StatusOr<ListReply> DecodeListReply(std::string_view reply);
+absl::StatusOr<ObjectPage> DecodeListReply(std::string_view reply);
 
 // ---- Request decoding and reply encoding, which the replicas use.
 
@@ -138,7 +125,7 @@ std::string EncodeStatusReply(const absl::Status& status);
 std::string EncodeInfoReply(const ObjectInfo& object);
 // Encodes the beginning of a Read reply. The caller appends the object's bytes to the result.
 std::string EncodeReadReplyHeader(const ObjectInfo& object, uint32_t crc32c);
-std::string EncodeListReply(const ListReply& list);
+std::string EncodeListReply(const ObjectPage& list);
 
 }  // namespace lockstep::runtime::objects
 

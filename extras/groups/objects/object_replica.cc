@@ -12,6 +12,7 @@
 #include "extras/groups/objects/disk_watch.h"
 #include "extras/groups/objects/log_salvager.h"
 #include "extras/groups/objects/object_backup.h"
+#include "extras/groups/objects/object_inspection.h"
 #include "extras/groups/objects/object_machine.h"
 #include "extras/groups/objects/object_reader.h"
 #include "extras/groups/objects/object_report.h"
@@ -157,7 +158,7 @@ class AssembledReplica final : public ObjectReplica {
     if (StartMaintenance()) scrubber_->StartPass();
   }
 
-  std::optional<std::vector<DataReference>> EntriesOf(std::string_view key) const override {
+  std::optional<std::vector<DataReference>> EntriesOf(std::string_view key) const {
     const ObjectTable::Row object = objects_.state().objects().Find(key);
     if (object == nullptr) return std::nullopt;
     std::vector<DataReference> entries;
@@ -165,7 +166,7 @@ class AssembledReplica final : public ObjectReplica {
     return entries;
   }
 
-  const PackStore* packs() const override { return store_.is_open() ? &packs_ : nullptr; }
+  const PackStore* packs() const { return store_.is_open() ? &packs_ : nullptr; }
 
  private:
   // Returns the smaller of `limit` and `most`, where a `limit` of zero means unlimited.
@@ -275,6 +276,14 @@ class AssembledReplica final : public ObjectReplica {
 };
 
 }  // namespace
+
+std::optional<std::vector<DataReference>> EntriesOf(const ObjectReplica& replica, std::string_view key) {
+  return dynamic_cast<const AssembledReplica&>(replica).EntriesOf(key);
+}
+
+const PackStore* PacksOf(const ObjectReplica& replica) {
+  return dynamic_cast<const AssembledReplica&>(replica).packs();
+}
 
 absl::Status ValidateObjectOptions(const ObjectOptions& options) {
   constexpr int64_t kMicrosMax = int64_t{1} << 50;

@@ -9,7 +9,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,14 +16,58 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "extras/groups/host/replica_machine.h"
-#include "extras/groups/objects/object_options.h"
-#include "extras/groups/packs/pack_store.h"
-#include "runtime/data_store.h"
+#include "extras/groups/packs/pack_options.h"
 
 namespace lockstep::runtime::objects {
 
 // A forced restart creates a lost object with this prefix for the log entries that are lost together with their keys.
 inline constexpr std::string_view kLostWritesPrefix = "lost+found/";
+
+// ObjectOptions holds the sizes and intervals of one replica of an object group. They may differ between replicas.
+struct ObjectOptions {
+  // The replica overrides `bytes_min`, `allow_missing`, `salt` and `free_bytes_min` in these options. It lowers
+  // `pack_bytes` to a quarter of `free_bytes_min`, but not below 1 MiB, so that a full disk has room to rewrite a pack.
+  PackStoreOptions packs;
+
+  // While the data disk of a voter has less free space than this, the group refuses new data, so that deletions and
+  // garbage collection still have room. Choose at least twice the data that all groups on the disk have in flight.
+  // Zero disables the check; a full disk then blocks the group's log until space is freed by other means.
+  uint64_t free_bytes_min = 256 << 20;
+
+  // An upload that receives no chunk for this long is discarded. Time without a leader does not count.
+  int64_t upload_timeout_micros = 600'000'000;
+  // At this interval the replica checks whether maintenance, such as a snapshot or a scrub, is due.
+  int64_t maintenance_micros = 1'000'000;
+  // The replica takes a snapshot this long after its state has changed, plus one second for each MiB of its last
+  // snapshot. The space of deleted objects is reclaimed after that snapshot.
+  int64_t reclaim_micros = 5'000'000;
+  // Log compaction is delayed by this long, so that slow followers can catch up. A follower that lags by more
+  // needs a snapshot.
+  int64_t compaction_delay_micros = 1'000'000;
+
+  // The scrub, which verifies all chunks on the disk, pauses for this long between two passes. The first pass begins
+  // within a sixteenth of this interval. Zero disables the periodic scrub.
+  int64_t scrub_interval_micros = 86'400'000'000;
+  // The scrub reads at most this fast. The limit applies to each replica, so lower it if many object groups share a
+  // disk.
+  uint64_t scrub_bytes_per_second = 8 << 20;
+
+  // One request to a peer asks for this many bytes of chunks (at most 2 MiB), or for one larger chunk. Up to eight
+  // requests are in flight at once.
+  uint64_t fetch_batch_bytes = 1 << 20;
+  // A chunk request goes to the next peer if the current one is silent for this long. Choose more than the time to read
+  // a batch from the disk. The time to send it does not count.
+  int64_t fetch_timeout_micros = 2'000'000;
+
+  // If the data disk completes no read for this long, clients are sent to other replicas, and a leader hands over.
+  int64_t disk_timeout_micros = 3'000'000;
+  // While this replica leads a group with this many objects, new keys are refused. That bounds the memory of the index.
+  // The puts that are in flight may exceed the number. Zero leaves only the limit of kChunksPerGroupMax.
+  uint64_t objects_max = 0;
+};
+
+// Returns InvalidArgument, naming the field, if no replica can run with these options. PackStore checks `packs`.
+absl::Status ValidateObjectOptions(const ObjectOptions& options);
 
 struct ObjectStatus {
   uint64_t objects = 0;
@@ -57,14 +100,6 @@ class ObjectReplica : public ReplicaMachine {
   virtual ObjectStatus status() const = 0;
   // Starts a scrub, which verifies all chunks on the disk, unless one is already running.
   virtual void StartScrub() = 0;
-
-  // ---- For tests and tools.
-
-  // Returns references to the log entries that hold an object's chunks, in order of offset, or nullopt if this
-  // replica has no such object. The last bytes of each referenced entry are the chunk's data.
-  virtual std::optional<std::vector<DataReference>> EntriesOf(std::string_view key) const = 0;
-  // Returns the PackStore that holds the replica's chunks, or null until it has been opened.
-  virtual const PackStore* packs() const = 0;
 };
 
 // Returns InvalidArgument for invalid options. It does no I/O.

@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "extras/groups/objects/object_inspection.h"
 #include "extras/groups/objects/testing/object_cluster.h"
 
 namespace lockstep::runtime::objects {
@@ -205,7 +206,7 @@ TEST_F(ObjectReplicaTest, NoCrashLeavesASnapshotWithoutItsChunksOrLosesWhatWasFe
   // Each iteration cuts the power 150 microseconds later into the snapshot installation than the previous one did.
   for (int64_t micros = 0;; micros += 150) {
     Start(3);
-    if (ReplicaAt(3).EntriesOf("missed").has_value()) break;
+    if (EntriesOf(ReplicaAt(3), "missed").has_value()) break;
     ASSERT_TRUE(clock_.RunUntil([&] { return RaftAt(3).incoming.has_value() && RaftAt(3).incoming->installing; }));
     clock_.Advance(micros);
     fetched += StatusAt(3).fetched_chunks;

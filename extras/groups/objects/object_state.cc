@@ -231,10 +231,10 @@ void ObjectState::Discard(Uploads::iterator upload, Changes& changes) {
   uploads_.erase(upload);
 }
 
-ListReply ObjectState::List(const ObjectRequest& query) const {
+ObjectPage ObjectState::List(const ObjectRequest& query) const {
   const std::string_view prefix = query.key;
   const std::string_view after = query.bytes;
-  ListReply list;
+  ObjectPage list;
   objects_.Scan(std::max(prefix, after), [&](const Object& object) {
     if (!object.key().starts_with(prefix)) return false;
     if (object.key() == after) return true;

@@ -43,7 +43,7 @@ class ObjectState {
   // Creates an object that consists of whole log entries.
   void InsertEntries(std::string key, uint64_t version, std::span<const DataReference> entries);
 
-  ListReply List(const ObjectRequest& query) const;
+  ObjectPage List(const ObjectRequest& query) const;
 
   // Freeze and Restore are defined in state_encoding.cc. Equal states yield equal snapshot bytes.
   std::unique_ptr<SnapshotSource> Freeze();

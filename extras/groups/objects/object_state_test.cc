@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "extras/groups/objects/object_format.h"
-#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_entropy.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime::objects {
 namespace {
@@ -34,7 +34,7 @@ struct LoggedState {
     return Code(EncodeChunk(upload, offset, Crc32c(bytes), bytes));
   }
   StatusCode Put(std::string_view key, std::string_view bytes) { return Code(EncodePut(key, Crc32c(bytes), bytes)); }
-  ListReply List(std::string_view prefix, std::string_view after, uint64_t limit) const {
+  ObjectPage List(std::string_view prefix, std::string_view after, uint64_t limit) const {
     const std::string query = EncodeList(prefix, after, limit);
     return DecodeListReply(EncodeListReply(state.List(DecodeRequest(query).value()))).value();
   }
@@ -201,7 +201,7 @@ TEST(ObjectStateTest, FollowsAModelAndAFrozenStateNeverChanges) {
 
     const std::string prefix = round % 2 == 0 ? "" : "1";
     std::map<std::string, uint64_t> found;
-    for (ListReply page{{}, true}; page.has_more;) {
+    for (ObjectPage page{{}, true}; page.has_more;) {
       page = log.List(prefix, found.empty() ? "" : found.rbegin()->first, 97);
       for (const ObjectInfo& object : page.objects) ASSERT_TRUE(found.emplace(object.key, object.length).second);
     }

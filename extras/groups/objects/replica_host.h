@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "extras/groups/host/data_disk.h"
-#include "extras/groups/objects/object_options.h"
+#include "extras/groups/objects/object_replica.h"
 #include "extras/groups/packs/pack_store.h"
 #include "runtime/clock.h"
 #include "runtime/files.h"

@@ -16,16 +16,9 @@ struct SharedLogOptions {
   // `cluster` and `process` identify the log's owner. A log that another process created is refused.
   uint64_t cluster = 0;
   NodeId process;
-  // Segments usually have this size, which must be from 4 KiB to 128 MiB. An empty log takes two segments. When
-  // commits are large, segments grow to up to 16 times this size. A single commit that is larger still gets a
-  // segment big enough to hold it. Raise this value if the log fills dozens of segments per second.
+  // GroupSetOptions describes these three fields.
   uint64_t segment_bytes = 4 << 20;
-  // Released segments are kept for reuse up to this total size, because a new segment must first be filled with zeros.
-  // Choose about the number of log bytes that the groups free in one burst of compactions.
   uint64_t spare_bytes_max = 128 << 20;
-  // Each step of garbage collection copies about this many bytes, in the same disk write as the pending commits. If
-  // twice the bytes committed since the previous step is more, it copies that amount instead. A smaller step delays
-  // commits less, and reclaims the space of an idle log more slowly.
   uint64_t rewrite_step_bytes = 256 << 10;
   // After this long without a commit, the log writes a marker saying that the last commit is durable. Until then,
   // recovery takes a sector of that commit that has its former content for a torn write. The marker costs no sync.

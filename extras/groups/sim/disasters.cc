@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "extras/groups/host/component_options.h"
 #include "extras/groups/objects/stored_objects.h"
 #include "extras/groups/sim/process_checker.h"
 #include "extras/groups/sim/recovery.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/configuration.h"
-#include "extras/groups/host/group_id.h"
+#include "extras/groups/host/group_set_options.h"
 #include "sim/history.h"
 #include "sim/links.h"
 #include "sim/process/step_checker.h"

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "extras/groups/objects/object_format.h"
+#include "extras/groups/objects/object_inspection.h"
 #include "extras/groups/sim/process_checker.h"
 #include "extras/groups/sim/recovery.h"
 #include "sim/process/directories.h"
@@ -138,7 +139,7 @@ bool Recovery::ServeWithLostChunks(GroupRecord& group, Host& survivor) {
   const runtime::objects::ObjectReplica* const replica = FindWorkingObjects(survivor, group.id);
   const Index snapshot = survivor.FindWorking(group.id)->state().snapshot.last_included.index;
   const bool is_logged = std::ranges::any_of(objects, [&](const RecentObject& object) {
-    const auto entries = replica->EntriesOf(object.key).value_or(std::vector<runtime::DataReference>());
+    const auto entries = EntriesOf(*replica, object.key).value_or(std::vector<runtime::DataReference>());
     return object.harm != RecentObject::Harm::kNone && !entries.empty() && entries.front().position.index > snapshot;
   });
   context_.forces_restarts = true;

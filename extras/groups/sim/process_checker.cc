@@ -6,6 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
+#include "extras/groups/host/component_options.h"
+#include "extras/groups/objects/object_inspection.h"
 #include "extras/groups/shared_log/shared_log.h"
 #include "extras/groups/sim/machines.h"
 #include "runtime/group/read_only_files.h"
@@ -35,7 +37,7 @@ absl::Status CheckStoredChunks(const Context& context, const runtime::MemoryDisk
   std::string stored;
   for (const std::string& path : FilesAt(disk, directory)) stored += disk.Content(path);
   for (uint32_t key = 0; key < context.world.scenario.keys; ++key) {
-    for (const auto& entry : objects.EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
+    for (const auto& entry : EntriesOf(objects, KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
       if (ContainsEntry(stored, entry)) continue;
       return absl::DataLossError(absl::StrCat("no pack has an intact copy of entry ", entry.position.index));
     }
@@ -173,8 +175,8 @@ void ProcessChecker::ObserveObjects(runtime::GroupSet& groups) {
   bool collects = false;
   for (auto& [id, group] : context_.groups) {
     const runtime::objects::ObjectReplica* const objects = group.stores_objects() ? FindObjects(groups, id) : nullptr;
-    if (objects == nullptr || objects->packs() == nullptr) continue;
-    collects = collects || objects->packs()->NeedsCollection();
+    if (objects == nullptr || PacksOf(*objects) == nullptr) continue;
+    collects = collects || PacksOf(*objects)->NeedsCollection();
     const State& state = groups.Find(id)->state();
     const runtime::objects::ObjectStatus before = std::exchange(objects_[id], objects->status());
     const runtime::objects::ObjectStatus& now = objects_[id];
@@ -200,7 +202,7 @@ void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
   const bool may_lack =
       record.is_damaged || state.snapshot.last_included.index < record.makes_room_for || process_.has_had_io_error();
   if (may_lack || state.halted || Has(context_.damaged & ~context_.given_pack, process_.server())) return;
-  const runtime::PackStore& packs = *objects.packs();
+  const runtime::PackStore& packs = *PacksOf(objects);
   const auto fail = [&](const runtime::DataReference& entry, const std::string& user) {
     if (entry.position.index <= record.copied_snapshot) return;  // Recovery requires their repair.
     context_.Fail("ChunksHeld", group, state.id,
@@ -215,7 +217,7 @@ void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
     }
   }
   for (uint32_t key = 0; key < context_.world.scenario.keys; ++key) {
-    for (const auto& entry : objects.EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
+    for (const auto& entry : EntriesOf(objects, KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
       if (!packs.Contains(entry)) fail(entry, "the object " + KeyName(key));
     }
   }

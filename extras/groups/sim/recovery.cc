@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "extras/groups/objects/object_format.h"
+#include "extras/groups/objects/object_inspection.h"
 #include "extras/groups/sim/machines.h"
 #include "extras/groups/sim/process_checker.h"
 #include "extras/groups/sim/space_checks.h"
@@ -30,8 +31,8 @@ std::string FindMissingChunk(const Context& context, Host& host) {
     if (replica == nullptr || !group.voters.contains(replica->state().id)) continue;
     const runtime::objects::ObjectReplica& objects = *FindObjects(*host.groups(), id);
     for (uint32_t key = 0; key < context.world.scenario.keys; ++key) {
-      for (const auto& entry : objects.EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
-        if (!objects.packs()->Contains(entry)) return absl::StrCat("group ", id, " lacks a chunk of ", KeyName(key));
+      for (const auto& entry : EntriesOf(objects, KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
+        if (!PacksOf(objects)->Contains(entry)) return absl::StrCat("group ", id, " lacks a chunk of ", KeyName(key));
       }
     }
   }

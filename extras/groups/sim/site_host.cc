@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "extras/groups/host/admin/admin_service.h"
 #include "extras/groups/host/group_set.h"
+#include "extras/groups/objects/object_inspection.h"
 #include "extras/groups/objects/object_replica.h"
 #include "extras/groups/sim/process.h"
 #include "runtime/machine/epoch.h"
@@ -90,15 +91,15 @@ bool SiteHost::Has(const std::string& key) {
   runtime::ReplicaMachine* const machine = program_->groups->FindMachine(group_);
   const auto* const objects = dynamic_cast<const runtime::objects::ObjectReplica*>(machine);
   if (objects == nullptr) return static_cast<MapReplica*>(machine)->inner().Has(key);
-  const auto chunks = objects->EntriesOf(key);
+  const auto chunks = EntriesOf(*objects, key);
   return chunks.has_value() &&
-         std::ranges::all_of(*chunks, [objects](const auto& chunk) { return objects->packs()->Contains(chunk); });
+         std::ranges::all_of(*chunks, [objects](const auto& chunk) { return PacksOf(*objects)->Contains(chunk); });
 }
 
 bool SiteHost::HasApplied(const std::string& key) {
   const auto* const objects =
       dynamic_cast<const runtime::objects::ObjectReplica*>(program_->groups->FindMachine(group_));
-  return objects == nullptr ? Has(key) : objects->EntriesOf(key).has_value();
+  return objects == nullptr ? Has(key) : EntriesOf(*objects, key).has_value();
 }
 
 std::vector<std::string> SiteHost::ListLostKeys() {

@@ -5,10 +5,10 @@
 
 #include <cstdint>
 
-#include "extras/groups/client/objects/object_types.h"
 #include "extras/groups/host/group_set_options.h"
 #include "extras/groups/host/placement/placement.h"
-#include "extras/groups/objects/object_options.h"
+#include "extras/groups/objects/object_replica.h"
+#include "extras/groups/objects/object_types.h"
 #include "runtime/client/multi_caller.h"
 #include "sim/choices.h"
 #include "sim/process/directories.h"

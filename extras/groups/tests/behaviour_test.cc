@@ -1,10 +1,12 @@
 // Tests a process that hosts many Raft groups: resource sharing, isolation, and the creation and removal of replicas.
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <latch>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "extras/groups/host/group_set.h"
 #include "extras/groups/tests/cluster.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -72,7 +74,7 @@ TEST_F(ManyGroups, WritesOfOneLoopIterationShareASync) {
   };
   const auto propose_all = [&](runtime::GroupSet&) {
     for (GroupId group = 1; group <= kGroups; ++group) {
-      ASSERT_TRUE(node(1).Propose(group, SharedBytes(std::string("a=c")), done, kTimeoutMicros).ok());
+      ASSERT_TRUE(node(1).Propose(group, "a=c", done, kTimeout).ok());
     }
   };
   ASSERT_TRUE(node(1).Run(propose_all).ok());
@@ -96,7 +98,7 @@ TEST_F(ManyGroups, ThreadsAndDescriptorsDoNotGrowWithGroups) {
   const ptrdiff_t descriptors = CountEntries("/proc/self/fd");
   Create(2, kGroups, {1, 2, 3});
   for (GroupId group = 1; group <= kGroups; ++group)
-    ASSERT_EQ(node(3).WaitUntilReady(group, kTimeoutMicros), absl::OkStatus());
+    ASSERT_EQ(node(3).WaitUntilReady(group, kTimeout), absl::OkStatus());
   // Stop process 3 so that it falls behind and every group must send it a snapshot. Each transfer leaves a snapshot
   // file open, which tests the limit on idle open files.
   Stop(3);
@@ -144,14 +146,16 @@ TEST_F(ManyGroups, MoreHungMachinesThanWorkersDelayNoOtherGroup) {
   Create(10, 10, {1});
   for (GroupId group = 1; group <= kHung; ++group) {
     // A proposal that has timed out may never be applied, so it is repeated until the machine hangs.
-    ASSERT_TRUE(Eventually(
-        [&] { return absl::IsUnknown(node(1).Propose(group, "a=b", 20'000).status) && hung_calls_ == group; }));
+    ASSERT_TRUE(Eventually([&] {
+      return absl::IsUnknown(node(1).Propose(group, "a=b", std::chrono::milliseconds(20)).status) &&
+             hung_calls_ == group;
+    }));
   }
   ASSERT_TRUE(Eventually([&] { return hung_calls_ == kHung; }));
   Put(10, "a", "b");
   Snapshot(1, 10);
   // The removal of a hung replica waits for that replica, but does not block the event loop.
-  EXPECT_TRUE(absl::IsUnknown(node(1).DestroyGroup(1, 100'000)));
+  EXPECT_TRUE(absl::IsUnknown(node(1).DestroyGroup(1, std::chrono::milliseconds(100))));
   Create(11, 11, {1});
   Put(11, "a", "b");
   is_hanging_ = false;
@@ -194,8 +198,8 @@ TEST_F(ManyGroups, AReplicaMovesAwayAndReturnsAsANewNode) {
   ASSERT_TRUE(OnLeader(7, [](MultiNode& leader) { return leader.TransferLeadership(7, 1); }).status.ok());
   EXPECT_TRUE(absl::IsFailedPrecondition(node(1).RemoveReplica(7)));
 
-  const NewReplica away = node(4).AddReplica(7, "map", kTimeoutMicros).value();
-  const auto move_away = [&](MultiNode& leader) { return leader.MoveReplica(7, 1, away, kTimeoutMicros); };
+  const NewReplica away = node(4).AddReplica(7, "map", kTimeout).value();
+  const auto move_away = [&](MultiNode& leader) { return leader.MoveReplica(7, 1, away, kTimeout); };
   ASSERT_EQ(OnLeader(7, move_away).status, absl::OkStatus());
   EXPECT_EQ(OnLeader(7, move_away).status, absl::OkStatus());
   EXPECT_TRUE(Receives(4, 7, "a", "b"));
@@ -205,8 +209,8 @@ TEST_F(ManyGroups, AReplicaMovesAwayAndReturnsAsANewNode) {
   // stored votes have been deleted.
   Stop(1);
   Start({1});
-  EXPECT_TRUE(absl::IsFailedPrecondition(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}, {3, 0}}, kTimeoutMicros)));
-  const NewReplica back = node(1).AddReplica(7, "map", kTimeoutMicros).value();
+  EXPECT_TRUE(absl::IsFailedPrecondition(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}, {3, 0}}, kTimeout)));
+  const NewReplica back = node(1).AddReplica(7, "map", kTimeout).value();
   EXPECT_GT(back.id, first);
   ASSERT_EQ(OnLeader(7, [&](MultiNode& leader) { return leader.AddMember(7, back); }).status, absl::OkStatus());
   ASSERT_EQ(OnLeader(7, [](MultiNode& leader) { return leader.Promote(7, 1); }).status, absl::OkStatus());
@@ -227,8 +231,8 @@ TEST_F(ManyGroups, AProcessWithANewDiskReplacesItsOldReplica) {
   options(3).addresses.erase(options(3).id);
   options(3).id.incarnation = 1;
   Start({3});
-  const NewReplica fresh = node(3).AddReplica(7, "map", kTimeoutMicros).value();
-  const auto replace = [&](MultiNode& leader) { return leader.MoveReplica(7, 3, fresh, kTimeoutMicros); };
+  const NewReplica fresh = node(3).AddReplica(7, "map", kTimeout).value();
+  const auto replace = [&](MultiNode& leader) { return leader.MoveReplica(7, 3, fresh, kTimeout); };
   ASSERT_EQ(OnLeader(7, replace).status, absl::OkStatus());
   EXPECT_EQ(OnLeader(7, replace).status, absl::OkStatus());
   Stop(1);
@@ -244,7 +248,7 @@ TEST_F(ManyGroups, ADestroyedGroupReturnsItsFilesAndNeverComesBack) {
   Snapshot(1, 7);
   EXPECT_EQ(CountEntries(options(1).directory + "/groups"), 1);
   EXPECT_TRUE(std::filesystem::exists(directory_ + "/bulk/data/7-0/chunk"));
-  ASSERT_EQ(node(1).DestroyGroup(7, kTimeoutMicros), absl::OkStatus());
+  ASSERT_EQ(node(1).DestroyGroup(7, kTimeout), absl::OkStatus());
   EXPECT_EQ(CountEntries(options(1).directory + "/groups"), 0);
   EXPECT_FALSE(std::filesystem::exists(directory_ + "/bulk/data/7-0"));
   Stop(1);
@@ -276,14 +280,14 @@ TEST_F(ManyGroups, ABackupIsRestoredAsANewGroup) {
   Start({1, 2});
   Create(7, 7, {1});
   Put(7, "a", "before");
-  ASSERT_EQ(node(1).Backup(7, backup, ReadLevel::kLinearizable, kTimeoutMicros).status, absl::OkStatus());
-  EXPECT_TRUE(absl::IsAlreadyExists(node(1).Backup(7, backup, ReadLevel::kStale, kTimeoutMicros).status));
+  ASSERT_EQ(node(1).Backup(7, backup, ReadLevel::kLinearizable, kTimeout).status, absl::OkStatus());
+  EXPECT_TRUE(absl::IsAlreadyExists(node(1).Backup(7, backup, ReadLevel::kStale, kTimeout).status));
   Put(7, "a", "after");
-  EXPECT_TRUE(absl::IsFailedPrecondition(node(2).RestoreGroup(7, "map", backup, kTimeoutMicros)));
-  EXPECT_TRUE(absl::IsNotFound(node(2).RestoreGroup(8, "map", backup + "-missing", kTimeoutMicros)));
-  ASSERT_EQ(node(2).RestoreGroup(8, "map", backup, kTimeoutMicros), absl::OkStatus());
+  EXPECT_TRUE(absl::IsFailedPrecondition(node(2).RestoreGroup(7, "map", backup, kTimeout)));
+  EXPECT_TRUE(absl::IsNotFound(node(2).RestoreGroup(8, "map", backup + "-missing", kTimeout)));
+  ASSERT_EQ(node(2).RestoreGroup(8, "map", backup, kTimeout), absl::OkStatus());
   EXPECT_EQ(Get(8, "a"), "before");
-  const NewReplica second = node(1).AddReplica(8, "map", kTimeoutMicros).value();
+  const NewReplica second = node(1).AddReplica(8, "map", kTimeout).value();
   ASSERT_EQ(OnLeader(8, [&](MultiNode& leader) { return leader.AddMember(8, second); }).status, absl::OkStatus());
   EXPECT_TRUE(Receives(1, 8, "a", "before"));
   EXPECT_EQ(Get(7, "a"), "after");
@@ -300,17 +304,17 @@ TEST_F(ManyGroups, OneClientReachesAllGroupsOverTls) {
   Create(2, 2, {2, 3});
   const TlsFiles files = certificates.Make("a-client");
   ClientOptions secure;
-  secure.patience_micros = kTimeoutMicros;
-  secure.tls = ClientTls{files.certificate, files.key, files.authority, ""};
+  secure.default_timeout = kTimeout;
+  secure.tls = files;
   Client client({node(1).client_address()}, secure);
   EXPECT_EQ(client.group(1).Propose("a=one").why, absl::OkStatus());
   EXPECT_EQ(Get(1, "a"), "one");
-  ASSERT_EQ(node(2).WaitUntilReady(2, kTimeoutMicros), absl::OkStatus());
+  ASSERT_EQ(node(2).WaitUntilReady(2, kTimeout), absl::OkStatus());
   EXPECT_EQ(client.group(2).Propose("a=two").why, absl::OkStatus());
   EXPECT_EQ(client.group(1).Read("a").reply, "one");
   EXPECT_EQ(client.group(2).Read("a").reply, "two");
   Client plain({node(1).client_address()}, {});
-  EXPECT_EQ(plain.group(1).Propose("a=three", 300'000).outcome, Outcome::kRefused);
+  EXPECT_EQ(plain.group(1).Propose("a=three", std::chrono::milliseconds(300)).outcome, Outcome::kRefused);
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ class HookedMachine final : public StateMachine {
 }  // namespace
 
 bool Eventually(const std::function<bool()>& condition) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::microseconds(kTimeoutMicros);
+  const auto deadline = std::chrono::steady_clock::now() + kTimeout;
   while (!condition()) {
     if (std::chrono::steady_clock::now() >= deadline) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -110,7 +110,7 @@ void GroupCluster::Create(GroupId first, GroupId last, const std::vector<uint32_
   for (const uint32_t process : processes) founders.push_back(options(process).id);
   for (GroupId group = first; group <= last; ++group) {
     for (const uint32_t process : processes) {
-      ASSERT_EQ(node(process).CreateGroup(group, kind, founders, kTimeoutMicros), absl::OkStatus());
+      ASSERT_EQ(node(process).CreateGroup(group, kind, founders, kTimeout), absl::OkStatus());
     }
   }
 }

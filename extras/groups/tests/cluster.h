@@ -5,6 +5,7 @@
 #define LOCKSTEP_EXTRAS_GROUPS_TESTS_CLUSTER_H_
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -17,9 +18,9 @@
 
 namespace lockstep::tests {
 
-inline constexpr int64_t kTimeoutMicros = 60'000'000;
+inline constexpr std::chrono::minutes kTimeout{1};
 
-// Returns true as soon as `condition` does, and false if it does not within kTimeoutMicros.
+// Returns true as soon as `condition` does, and false if it does not within kTimeout.
 bool Eventually(const std::function<bool()>& condition);
 
 // Returns the value of the sample `name` (with its labels) in the Prometheus text `metrics`, or -1 if it is absent.

@@ -11,7 +11,7 @@
 
 #include "absl/strings/numbers.h"
 #include "runtime/machine/state_machine.h"
-#include "runtime/machine/text_source.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::tests {
 

@@ -15,6 +15,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "core/state.h"
+#include "extras/groups/host/group_set.h"
 #include "extras/groups/tests/counter.h"
 #include "lockstep/groups.h"
 #include "tests/support/scratch.h"
@@ -22,7 +24,7 @@
 namespace lockstep::tests {
 namespace {
 
-constexpr int64_t kRequestTimeoutMicros = 60'000'000;
+constexpr std::chrono::minutes kRequestTimeout{1};
 constexpr double kResponseSeconds = 300;
 
 void CheckOk(const absl::Status& status) {
@@ -39,13 +41,13 @@ bool CanAcknowledge(const State& state) {
 struct Operations {
   std::function<void(uint64_t groups)> create;
   std::function<std::vector<GroupId>(uint64_t groups)> led;
-  std::function<absl::Status(GroupId, SharedBytes, runtime::AnswerDone)> propose;
+  std::function<absl::Status(GroupId, std::string, runtime::AnswerDone)> propose;
 };
 
 // Keeps a fixed number of commands in flight in each group. A command that fails is not replaced.
 class Load {
  public:
-  Load(const Operations& operations, size_t bytes) : operations_(operations), command_(std::string(bytes, 'x')) {}
+  Load(const Operations& operations, size_t bytes) : operations_(operations), command_(bytes, 'x') {}
 
   std::string Run(const std::vector<GroupId>& groups, size_t window, double seconds) {
     in_flight_ = groups.size() * window;
@@ -69,7 +71,7 @@ class Load {
   }
 
   const Operations& operations_;
-  const SharedBytes command_;
+  const std::string command_;
   std::atomic<uint64_t> done_ = 0;
   std::atomic<uint64_t> failed_ = 0;
   std::atomic<size_t> in_flight_ = 0;
@@ -144,7 +146,7 @@ void RunMultiNode(const ChildArguments& arguments) {
   Operations operations;
   operations.create = [&](uint64_t groups) {
     for (GroupId group = 1; group <= groups; ++group) {
-      CheckOk(node.CreateGroup(group, "counter", arguments.ids, kRequestTimeoutMicros));
+      CheckOk(node.CreateGroup(group, "counter", arguments.ids, kRequestTimeout));
     }
   };
   operations.led = [&node](uint64_t groups) {
@@ -157,8 +159,8 @@ void RunMultiNode(const ChildArguments& arguments) {
     }));
     return led;
   };
-  operations.propose = [&node](GroupId group, SharedBytes command, runtime::AnswerDone done) {
-    return node.Propose(group, std::move(command), std::move(done), kRequestTimeoutMicros);
+  operations.propose = [&node](GroupId group, std::string command, runtime::AnswerDone done) {
+    return node.Propose(group, std::move(command), std::move(done), kRequestTimeout);
   };
   ServeCommands(operations);
 }
@@ -178,7 +180,7 @@ void RunSingleNode(const ChildArguments& arguments) {
     node.Run([&led](Node& running) { led.assign(CanAcknowledge(running.state()) ? 1 : 0, 1); });
     return led;
   };
-  operations.propose = [&node](GroupId /*group*/, SharedBytes command, runtime::AnswerDone done) {
+  operations.propose = [&node](GroupId /*group*/, std::string command, runtime::AnswerDone done) {
     return node.Propose(std::move(command), std::move(done));
   };
   ServeCommands(operations);

@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <future>
 #include <string>
 #include <vector>
@@ -21,7 +22,7 @@ TEST(Kills, EveryAcknowledgedCommandCountsOnceInItsGroup) {
   hosts.Ask(absl::StrCat("create ", kGroups));
   ASSERT_TRUE(hosts.AwaitLeaders(kGroups));
   ClientOptions options;
-  options.patience_micros = 120'000'000;
+  options.default_timeout = std::chrono::minutes(2);
   Client client({hosts.client_address(0), hosts.client_address(1), hosts.client_address(2)}, options);
   for (size_t kill = 0; kill < kKills; ++kill) {
     // Each group gets a different number of commands, so that a command applied to the wrong group is detected.

@@ -1,10 +1,12 @@
 // Tests that a MultiNode rejects invalid calls and misconfiguration, and that these mistakes lose no data.
 #include <atomic>
+#include <chrono>
 #include <filesystem>
 #include <future>
 #include <mutex>
 #include <string>
 
+#include "extras/groups/host/group_set.h"
 #include "extras/groups/tests/cluster.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -106,12 +108,12 @@ TEST_F(Misuse, BadArgumentsAreRefused) {
   EXPECT_THAT(node(1).RemoveMember(7, 9).status, IsError(kPrecondition, "no member on process 9"));
   EXPECT_TRUE(absl::IsInvalidArgument(node(1).AddMember(7, {{2, 0}, "no port"}).status));
   EXPECT_TRUE(absl::IsInvalidArgument(node(1).SetAddress({1, 0}, "127.0.0.1:1")));
-  EXPECT_TRUE(absl::IsInvalidArgument(node(1).Propose(7, SharedBytes(std::string("a=c")), nullptr)));
+  EXPECT_TRUE(absl::IsInvalidArgument(node(1).Propose(7, "a=c", nullptr)));
   EXPECT_THAT(node(1).ServeClients("0.0.0.0:0"), IsError(kInvalid, "announced"));
   EXPECT_TRUE(absl::IsNotFound(node(1).WaitUntilReady(8)));
-  EXPECT_TRUE(absl::IsNotFound(node(1).Backup(8, directory_ + "/backup", ReadLevel::kStale, kTimeoutMicros).status));
+  EXPECT_TRUE(absl::IsNotFound(node(1).Backup(8, directory_ + "/backup", ReadLevel::kStale, kTimeout).status));
   EXPECT_FALSE(std::filesystem::exists(directory_ + "/backup"));
-  EXPECT_EQ(node(1).Propose(7, "a=c", INT64_MAX).reply, "b");
+  EXPECT_EQ(node(1).Propose(7, "a=c", std::chrono::microseconds::max()).reply, "b");
 }
 
 TEST_F(Misuse, ACallbackThatWaitsIsRefusedAndDoesNotDeadlock) {
@@ -119,7 +121,7 @@ TEST_F(Misuse, ACallbackThatWaitsIsRefusedAndDoesNotDeadlock) {
   Create(7, 7, {1});
   std::promise<absl::Status> nested;
   const auto done = [&](const runtime::Answer&) { nested.set_value(node(1).Propose(7, "a=c").status); };
-  ASSERT_TRUE(node(1).Propose(7, SharedBytes(std::string("a=b")), done).ok());
+  ASSERT_TRUE(node(1).Propose(7, "a=b", done).ok());
   EXPECT_THAT(nested.get_future().get(), IsError(kPrecondition, "must not"));
   EXPECT_THROW(node(1).Run([](runtime::GroupSet&) { throw std::runtime_error("mine"); }).IgnoreError(),
                std::runtime_error);
@@ -140,7 +142,7 @@ TEST_F(Misuse, EveryCallbackRunsOnceThroughTimeoutsAndShutdown) {
       if (ending.Read(7, "a", ReadLevel::kLinearizable, [&](const runtime::Answer&) { --resubmitted; }).ok())
         ++resubmitted;
     };
-    ASSERT_TRUE(ending.Propose(7, SharedBytes(std::string("a=c")), done, static_cast<int64_t>(i % 3) * 1000).ok());
+    ASSERT_TRUE(ending.Propose(7, "a=c", done, std::chrono::milliseconds(i % 3)).ok());
   }
   Stop(1);
   EXPECT_THAT(calls, testing::Each(1));
@@ -171,8 +173,8 @@ TEST_F(Misuse, AMissingFounderIsNamedInTheLogAndToTheObserver) {
   };
   options(1).make_observer = [&](GroupId) { return std::make_unique<Observer>(is_waiting); };
   Start({1, 2});
-  EXPECT_TRUE(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}}, kTimeoutMicros).ok());
-  EXPECT_TRUE(absl::IsDeadlineExceeded(node(1).WaitUntilReady(7, 50'000)));
+  EXPECT_TRUE(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}}, kTimeout).ok());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(node(1).WaitUntilReady(7, std::chrono::milliseconds(50))));
   EXPECT_THAT(node(1).status(7)->node.awaited, testing::ElementsAre(NodeId{2, 0}));
   EXPECT_TRUE(Eventually([&] { return is_waiting && is_logged; }));
   Stop(1);

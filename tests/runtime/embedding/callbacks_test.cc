@@ -136,8 +136,7 @@ class CallbacksTest : public testing::TestWithParam<Kind> {
   NodeAnswer Propose() {
     return multi_ != nullptr ? multi_->Propose(kGroup, "x", kTimeout) : node_->Propose("x", kTimeout);
   }
-  void Submit(std::string text, const std::function<void()>& callback) {
-    const SharedBytes command(std::move(text));
+  void Submit(const std::string& command, const std::function<void()>& callback) {
     const auto done = [callback](const Answer& /*answer*/) { callback(); };
     EXPECT_EQ(
         multi_ != nullptr ? multi_->Propose(kGroup, command, done, kTimeout) : node_->Propose(command, done, kTimeout),

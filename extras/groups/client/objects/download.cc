@@ -19,7 +19,7 @@ struct Piece {
 };
 
 absl::StatusOr<Piece> ToPiece(Answer& answer) {
-  if (!answer.done()) return answer.why;
+  if (!answer.ok()) return answer.why;
   auto reply = std::make_shared<const std::string>(std::move(answer.reply));
   auto read = format::DecodeReadReply(*reply);
   if (!read.ok()) return read.status();
@@ -28,7 +28,7 @@ absl::StatusOr<Piece> ToPiece(Answer& answer) {
 
 // Returns true if the state machine has answered that it does not have the requested version.
 bool IsGone(const Answer& answer, const absl::Status& status) {
-  return answer.done() && (absl::IsNotFound(status) || absl::IsFailedPrecondition(status));
+  return answer.ok() && (absl::IsNotFound(status) || absl::IsFailedPrecondition(status));
 }
 
 // Download reads one object. Its first read is linearizable and determines the object's version. A version is
@@ -75,14 +75,14 @@ class Download : public std::enable_shared_from_this<Download> {
     }
     const absl::Status& status = piece.status();
     const bool is_final =
-        answer.done() ? IsGone(answer, status) || absl::IsOutOfRange(status) : !absl::IsDataLoss(status);
+        answer.ok() ? IsGone(answer, status) || absl::IsOutOfRange(status) : !absl::IsDataLoss(status);
     if (is_final || target_.options.read_attempts == 1) return done_(status);
     // The leader has the object's metadata but cannot read its data. Get the object's version from the leader with a
     // Stat request, and then read that version from the other replicas.
     route_ = Route::kReplicaRead;
     failures_ = 1;
     target_.Call(Route::kLeaderRead, format::EncodeStat(target_.key), [self = shared_from_this()](const Answer& stat) {
-      const auto object = stat.done() ? format::DecodeInfoReply(stat.reply) : stat.why;
+      const auto object = stat.ok() ? format::DecodeInfoReply(stat.reply) : stat.why;
       if (!object.ok()) return self->done_(object.status());
       if (self->SetObject(*object)) self->Pump();
     });

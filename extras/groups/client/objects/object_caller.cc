@@ -68,7 +68,7 @@ void ObjectCaller::Stat(uint64_t group, std::string_view key, InfoDone done) con
   if (absl::Status status = CheckCall(options_, key); !status.ok()) return done(status);
   channel_->Call(group, ObjectChannel::Route::kLeaderRead, format::EncodeStat(key), options_.request_timeout_micros,
                  [done = std::move(done)](const Answer& answer) {
-                   done(answer.done() ? format::DecodeInfoReply(answer.reply) : answer.why);
+                   done(answer.ok() ? format::DecodeInfoReply(answer.reply) : answer.why);
                  });
 }
 
@@ -81,7 +81,7 @@ void ObjectCaller::List(uint64_t group, std::string_view prefix, std::string_vie
   if (!status.ok()) return done(status);
   channel_->Call(group, ObjectChannel::Route::kLeaderRead, format::EncodeList(prefix, after, limit),
                  options_.request_timeout_micros, [done = std::move(done)](const Answer& answer) {
-                   done(answer.done() ? format::DecodeListReply(answer.reply) : answer.why);
+                   done(answer.ok() ? format::DecodeListReply(answer.reply) : answer.why);
                  });
 }
 
@@ -89,9 +89,9 @@ void ObjectCaller::Delete(uint64_t group, std::string_view key, WriteDone done) 
   if (absl::Status status = CheckCall(options_, key); !status.ok()) return done({Outcome::kRefused, status, {}});
   channel_->Call(group, ObjectChannel::Route::kCommand, format::EncodeDelete(key), options_.request_timeout_micros,
                  [done = std::move(done)](const Answer& answer) {
-                   if (!answer.done()) return done({answer.outcome, answer.why, {}});
+                   if (!answer.ok()) return done({answer.outcome, answer.why, {}});
                    const absl::Status status = format::DecodeStatusReply(answer.reply);
-                   done({status.ok() ? Outcome::kDone : Outcome::kRefused, status, {}});
+                   done({status.ok() ? Outcome::kOk : Outcome::kRefused, status, {}});
                  });
 }
 

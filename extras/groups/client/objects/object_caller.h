@@ -24,7 +24,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "extras/groups/client/objects/object_channel.h"
-#include "extras/groups/client/objects/object_types.h"
+#include "extras/groups/objects/object_format.h"
+#include "extras/groups/objects/object_types.h"
 
 namespace lockstep::client {
 

@@ -23,7 +23,7 @@ using format::ObjectRequest;
 using format::RequestKind;
 using Route = ObjectChannel::Route;
 
-Answer Replied(std::string reply) { return {Outcome::kDone, absl::OkStatus(), std::move(reply)}; }
+Answer Replied(std::string reply) { return {Outcome::kOk, absl::OkStatus(), std::move(reply)}; }
 Answer Replied(const absl::Status& status) { return Replied(format::EncodeStatusReply(status)); }
 
 class ModelGroup final : public ObjectChannel {
@@ -41,7 +41,7 @@ class ModelGroup final : public ObjectChannel {
     const int replica = route == Route::kReplicaRead ? replica_ : 0;
     clock_.RunAfter(entropy_.DrawBetween(1, 1000), [this, route, replica, request, done] {
       --in_flight_;
-      if (is_closed) return done({Outcome::kMayHaveHappened, absl::CancelledError("closed"), ""});
+      if (is_closed) return done({Outcome::kUnknown, absl::CancelledError("closed"), ""});
       const ObjectRequest decoded = format::DecodeRequest(request).value();
       ++requests[decoded.kind];
       const std::optional<Answer> forced = intercept != nullptr ? intercept(decoded, route, replica) : std::nullopt;
@@ -204,7 +204,7 @@ TEST_F(ObjectCallerTest, EveryRangeOfEverySizeComesBackWithinTheWindow) {
       progress_ = {bytes.size()};
       caller().Put(1, "key", bytes, nullptr, done);
     });
-    ASSERT_TRUE(put.done()) << put.status;
+    ASSERT_TRUE(put.ok()) << put.status;
     ASSERT_EQ(put.object, group_->objects["key"].info);
     ASSERT_TRUE(std::ranges::is_sorted(progress_));
     ASSERT_EQ(progress_.back(), bytes.size());
@@ -221,14 +221,14 @@ TEST_F(ObjectCallerTest, EveryRangeOfEverySizeComesBackWithinTheWindow) {
 }
 
 TEST_F(ObjectCallerTest, ASmallObjectTakesOneCommandAndOneRead) {
-  ASSERT_TRUE(Put("small").done());
+  ASSERT_TRUE(Put("small").ok());
   ASSERT_TRUE(Get().ok());
   EXPECT_EQ(group_->requests, (std::map<RequestKind, int>{{RequestKind::kPut, 1}, {RequestKind::kRead, 1}}));
 }
 
 TEST_F(ObjectCallerTest, TransfersFillTheWindowAndAStalledSinkStopsTheReads) {
   completes_at_once_ = true;
-  ASSERT_TRUE(Put(RandomBytes(500)).done());
+  ASSERT_TRUE(Put(RandomBytes(500)).ok());
   EXPECT_EQ(group_->in_flight_max, 4u);
   caller().Get(
       1, "key", {}, [](std::string_view, const auto&) {}, nullptr, [](const auto&) { ADD_FAILURE(); });
@@ -256,12 +256,12 @@ TEST_F(ObjectCallerTest, InvalidArgumentsAreRefusedWithoutARequest) {
 
 TEST_F(ObjectCallerTest, AFailedChunkOrSourceRefusesThePutAndAbortsTheUpload) {
   const std::vector<Answer> failures{Replied(absl::ResourceExhaustedError("disk full")),
-                                     {Outcome::kMayHaveHappened, absl::DeadlineExceededError("timeout"), ""}};
+                                     {Outcome::kUnknown, absl::DeadlineExceededError("timeout"), ""}};
   for (const Answer& failure : failures) {
     OnRequest(RequestKind::kChunk, 3, [&failure](const ObjectRequest&) { return failure; });
     const ObjectWriteResult result = Put(RandomBytes(200));
     EXPECT_EQ(result.outcome, Outcome::kRefused);
-    EXPECT_TRUE(failure.done() ? absl::IsResourceExhausted(result.status) : result.status == failure.why);
+    EXPECT_TRUE(failure.ok() ? absl::IsResourceExhausted(result.status) : result.status == failure.why);
   }
   for (const size_t fails_at : {0, 50})
     EXPECT_EQ(Put(RandomBytes(200), fails_at).status, absl::InternalError("source"));
@@ -272,9 +272,9 @@ TEST_F(ObjectCallerTest, AFailedChunkOrSourceRefusesThePutAndAbortsTheUpload) {
 TEST_F(ObjectCallerTest, AnUnansweredCommitOrSmallPutMayHaveHappened) {
   for (const RequestKind kind : {RequestKind::kCommit, RequestKind::kPut}) {
     OnRequest(kind, 1, [](const ObjectRequest&) {
-      return Answer{Outcome::kMayHaveHappened, absl::DeadlineExceededError("timeout"), ""};
+      return Answer{Outcome::kUnknown, absl::DeadlineExceededError("timeout"), ""};
     });
-    EXPECT_EQ(Put(RandomBytes(kind == RequestKind::kPut ? 5 : 50)).outcome, Outcome::kMayHaveHappened);
+    EXPECT_EQ(Put(RandomBytes(kind == RequestKind::kPut ? 5 : 50)).outcome, Outcome::kUnknown);
   }
 }
 
@@ -294,12 +294,12 @@ TEST_F(ObjectCallerTest, AnExpiredUploadIsAborted) {
 TEST_F(ObjectCallerTest, ClosingEndsTransfersAtAnyPoint) {
   completes_at_once_ = true;
   const std::string bytes = RandomBytes(100);
-  ASSERT_TRUE(Put(bytes).done());
+  ASSERT_TRUE(Put(bytes).ok());
   for (int64_t micros = 0; micros < 4000; micros += 50) {
     group_->is_closed = false;
     clock_.RunAfter(micros, [this] { group_->is_closed = true; });
     const ObjectWriteResult put = Put(bytes);
-    EXPECT_TRUE(put.done() || absl::IsCancelled(put.status));
+    EXPECT_TRUE(put.ok() || absl::IsCancelled(put.status));
     group_->is_closed = false;
     clock_.RunAfter(micros, [this] { group_->is_closed = true; });
     const auto read = Get();
@@ -325,7 +325,7 @@ TEST_F(ObjectCallerTest, ReadErrors) {
 
 TEST_F(ObjectCallerTest, AReadFindsTheOnlyReplicaThatWorks) {
   const std::string bytes = RandomBytes(200);
-  ASSERT_TRUE(Put(bytes).done());
+  ASSERT_TRUE(Put(bytes).ok());
   options_.read_attempts = 5;
   for (int run = 0; run < 3000; ++run) {
     const int good = static_cast<int>(entropy_.DrawBetween(1, 4));  // Only replica `good` works. If it is 4, none does.
@@ -348,7 +348,7 @@ TEST_F(ObjectCallerTest, StatAndDelete) {
   const ObjectInfo object = Put("value").object;
   EXPECT_EQ(Await<absl::StatusOr<ObjectInfo>>([this](auto done) { caller().Stat(1, "key", done); }).value(), object);
   const auto remove = [this](auto done) { caller().Delete(1, "key", done); };
-  EXPECT_TRUE(Await<ObjectWriteResult>(remove).done());
+  EXPECT_TRUE(Await<ObjectWriteResult>(remove).ok());
   const auto again = Await<ObjectWriteResult>(remove);
   EXPECT_EQ(again.outcome, Outcome::kRefused);
   EXPECT_TRUE(absl::IsNotFound(again.status));

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "extras/groups/objects/object_format.h"
-#include "runtime/client/answer.h"
+#include "runtime/driver/outcome.h"
 
 namespace lockstep::client {
 

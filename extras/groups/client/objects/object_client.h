@@ -25,7 +25,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "extras/groups/client/objects/object_types.h"
+#include "extras/groups/objects/object_types.h"
 #include "runtime/client/client.h"
 
 namespace lockstep {

@@ -15,10 +15,10 @@ constexpr int64_t kAbortTimeoutMicros = 1'000'000;
 
 // Converts the answer to a put's final command, which makes the object visible, into the result of the put.
 ObjectWriteResult ToWriteResult(const Answer& answer) {
-  if (!answer.done()) return {answer.outcome, answer.why, {}};
+  if (!answer.ok()) return {answer.outcome, answer.why, {}};
   auto object = format::DecodeInfoReply(answer.reply);
   if (!object.ok()) return {Outcome::kRefused, object.status(), {}};
-  return {Outcome::kDone, absl::OkStatus(), *std::move(object)};
+  return {Outcome::kOk, absl::OkStatus(), *std::move(object)};
 }
 
 // Converts the errors that an expired upload causes to Aborted. The group returns NotFound for an expired upload,
@@ -95,7 +95,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
   void OnChunk(const Answer& answer, size_t count) {
     --in_flight_;
     is_closed_ = is_closed_ || absl::IsCancelled(answer.why);
-    failure_.Update(answer.done() ? ExplainExpiry(format::DecodeStatusReply(answer.reply)) : answer.why);
+    failure_.Update(answer.ok() ? ExplainExpiry(format::DecodeStatusReply(answer.reply)) : answer.why);
     stored_bytes_ += count;
     if (failure_.ok() && progress_ != nullptr) progress_(stored_bytes_);
     Pump();
@@ -105,8 +105,8 @@ class Upload : public std::enable_shared_from_this<Upload> {
     target_.Call(ObjectChannel::Route::kCommand, format::EncodeCommit(id_, target_.key, sent_bytes_, crc32c_),
                  [self = shared_from_this()](const Answer& answer) {
                    ObjectWriteResult result = ToWriteResult(answer);
-                   if (result.done()) return self->done_(std::move(result));
-                   if (answer.done()) result.status = ExplainExpiry(result.status);
+                   if (result.ok()) return self->done_(std::move(result));
+                   if (answer.ok()) result.status = ExplainExpiry(result.status);
                    self->is_closed_ = absl::IsCancelled(answer.why);
                    self->Fail(std::move(result));
                  });
@@ -142,7 +142,7 @@ void PutSmall(const Target& target, std::string_view bytes, ObjectProgress progr
   target.Call(ObjectChannel::Route::kCommand, format::EncodePut(target.key, Crc32c(bytes), bytes),
               [progress = std::move(progress), done = std::move(done)](const Answer& answer) {
                 ObjectWriteResult result = ToWriteResult(answer);
-                if (result.done() && progress != nullptr) progress(result.object.length);
+                if (result.ok() && progress != nullptr) progress(result.object.length);
                 done(std::move(result));
               });
 }

@@ -1,5 +1,6 @@
 // AdminService carries out the administrative requests (admin_protocol.h) that reach a GroupSet's client port. Each is
-// one step on this process; the client combines them (/extras/groups/client/admin). All calls happen on the scheduler's thread.
+// one step on this process; the client combines them (/extras/groups/client/admin). All calls happen on the scheduler's
+// thread.
 #ifndef LOCKSTEP_EXTRAS_GROUPS_HOST_ADMIN_ADMIN_SERVICE_H_
 #define LOCKSTEP_EXTRAS_GROUPS_HOST_ADMIN_ADMIN_SERVICE_H_
 
@@ -8,9 +9,9 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "extras/groups/host/admin/admin_options.h"
 #include "extras/groups/host/admin/admin_protocol.h"
 #include "extras/groups/host/group_set.h"
+#include "extras/groups/host/group_set_options.h"
 #include "extras/groups/host/placement/placement.h"
 #include "runtime/lifetime.h"
 

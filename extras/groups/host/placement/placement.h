@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "core/types.h"
-#include "extras/groups/host/group_id.h"
+#include "extras/groups/host/group_set_options.h"
 #include "runtime/clock.h"
 #include "runtime/driver/requests.h"
 #include "runtime/entropy.h"
@@ -23,25 +23,6 @@ class GroupSet;
 class LeaderBalancer;
 class ReplicaMover;
 class ReplicaRebuilder;
-
-struct PlacementOptions {
-  // If false, this process neither requests nor gives up the leadership of any group. Set it to false if the
-  // application places leaders itself, because the balancer may undo the application's leadership transfers.
-  bool balances_leaders = true;
-  // Processes compare their numbers of leaders about this often. It should be several round trips at least.
-  int64_t balance_micros = 1'000'000;
-  // A process requests at most this many leadership transfers per `balance_micros`, and has at most this many
-  // outgoing transfers pending. Each transfer pauses its group's writes for a few round trips.
-  uint32_t transfers_max = 8;
-  // MoveReplica polls the progress of a move at this interval.
-  int64_t move_poll_micros = 100'000;
-  // MoveReplica fails with DeadlineExceeded after this long without progress. The value must exceed the time to send
-  // one message and the time to restore a snapshot. Waiting behind other catch-ups (CatchUpOptions) does not count.
-  int64_t move_stall_micros = 120'000'000;
-  // If true, a member whose replica has failed with DataLoss, or has been deleted by force, is rebuilt from its peers.
-  // The damaged files are deleted first, and only while a majority of the group works without them.
-  bool rebuilds_replicas = false;
-};
 
 // Returns InvalidArgument, naming the field, if a Placement cannot run with these options.
 absl::Status ValidatePlacementOptions(const PlacementOptions& options);

@@ -13,6 +13,7 @@
 #include "base/crc32c.h"
 #include "extras/groups/host/testing/group_set_fixture.h"
 #include "extras/groups/objects/object_format.h"
+#include "extras/groups/objects/object_inspection.h"
 #include "extras/groups/objects/object_replica.h"
 
 namespace lockstep::runtime::objects {
@@ -134,9 +135,9 @@ class ObjectCluster : public GroupSetFixture {
 
   // Returns true if the replica's state has the object, and its own disk has all of the chunks.
   bool Stores(uint32_t at, const std::string& key) {
-    const auto entries = ReplicaAt(at).EntriesOf(key);
+    const auto entries = EntriesOf(ReplicaAt(at), key);
     return entries.has_value() &&
-           std::ranges::all_of(*entries, [&](const auto& entry) { return ReplicaAt(at).packs()->Contains(entry); });
+           std::ranges::all_of(*entries, [&](const auto& entry) { return PacksOf(ReplicaAt(at))->Contains(entry); });
   }
   // Checks that the replica on process `at` has exactly the expected objects, and needs no peer to read them.
   void ExpectModelAt(uint32_t at) {

@@ -1,5 +1,6 @@
 #include "extras/groups/tests/filestore/benchmark_servers.h"
 
+#include <chrono>
 #include <ctime>
 #include <fstream>
 #include <iostream>
@@ -70,7 +71,7 @@ void Serve(const std::vector<std::string>& arguments) {
   std::cout << (*node)->client_address() << std::endl;
   for (std::string line; std::getline(std::cin, line);) {
     for (GroupId group = 1; group <= groups; ++group) {
-      Require((*node)->WaitUntilReady(group, kTimeoutSeconds * 1'000'000));
+      Require((*node)->WaitUntilReady(group, std::chrono::seconds(kTimeoutSeconds)));
     }
     std::cout << "ready" << std::endl;
   }

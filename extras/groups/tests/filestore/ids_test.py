@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Each founding of the names gives out ids of its own, to the clients of all releases."""
+"""Each founding of the names gives out ids of its own."""
 import os
 import shutil
 import subprocess
@@ -13,7 +13,7 @@ def propose(*commands):
 
 
 class IdsTest(ClusterTest):
-    def test_a_released_client_never_gets_an_id_twice(self):
+    def test_a_client_never_gets_an_id_twice(self):
         ids = []
         for _ in range(3):
             self.cluster = self.make_cluster(3)

@@ -167,7 +167,7 @@ class Run {
         bytes_(std::reduce(sizes_.begin(), sizes_.end())),
         directory_(settings.directory, 2 * bytes_),
         servers_(directory_.path(), groups_),
-        client_(servers_.client_addresses(), {.patience_micros = 60'000'000, .window = 1024}),
+        client_(servers_.client_addresses(), {.window = 1024, .default_timeout = std::chrono::minutes(1)}),
         objects_(client_, settings.client) {
     // An empty put to each group opens the client's sessions before the measurement.
     for (uint64_t number = 0; number < groups_; ++number) Require(objects_.Put(Group(number), "first", "").status);

@@ -1,5 +1,5 @@
-// This program sends raw commands to the file store's names group in one session, as the clients of earlier releases
-// do, and prints each reply on a line.
+// This program sends raw commands to the file store's names group in one session, and prints each
+// reply on a line.
 //
 //     propose SERVER COMMAND...
 #include <chrono>

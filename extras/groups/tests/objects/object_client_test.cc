@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <filesystem>
 #include <latch>
 #include <memory>
@@ -18,7 +19,7 @@ namespace lockstep {
 namespace {
 
 constexpr GroupId kGroup = 7;
-constexpr int64_t kTimeoutMicros = 120'000'000;
+constexpr std::chrono::minutes kTimeout{2};
 
 std::string Pattern(size_t size) {
   std::string bytes(size, '\0');
@@ -58,11 +59,11 @@ class ObjectClientTest : public testing::Test {
         if (other == i) continue;
         ASSERT_TRUE(nodes_[i]->SetAddress(ids[other], nodes_[other]->address()).ok());
       }
-      ASSERT_TRUE(nodes_[i]->CreateGroup(kGroup, "objects", ids, kTimeoutMicros).ok());
+      ASSERT_TRUE(nodes_[i]->CreateGroup(kGroup, "objects", ids, kTimeout).ok());
     }
-    for (const auto& node : nodes_) ASSERT_TRUE(node->WaitUntilReady(kGroup, kTimeoutMicros).ok());
+    for (const auto& node : nodes_) ASSERT_TRUE(node->WaitUntilReady(kGroup, kTimeout).ok());
     ClientOptions options;
-    options.patience_micros = kTimeoutMicros;
+    options.default_timeout = kTimeout;
     client_ = std::make_unique<Client>(addresses, options);
   }
 
@@ -76,7 +77,7 @@ class ObjectClientTest : public testing::Test {
 
   void StopLeader() {
     for (int attempt = 0; attempt < 10; ++attempt) {
-      ASSERT_TRUE(nodes_[0]->WaitUntilReady(kGroup, kTimeoutMicros).ok());
+      ASSERT_TRUE(nodes_[0]->WaitUntilReady(kGroup, kTimeout).ok());
       const NodeId leader = nodes_[0]->status(kGroup).value().node.leader;
       if (leader != kNoNode) return nodes_.at(leader.number - 1).reset();
     }
@@ -97,7 +98,7 @@ TEST_F(ObjectClientTest, BlockingCalls) {
     progress = bytes;
   };
   const ObjectWriteResult put = objects().Put(kGroup, "a/large", SourceOf(large), report);
-  ASSERT_TRUE(put.done()) << put.status;
+  ASSERT_TRUE(put.ok()) << put.status;
   EXPECT_EQ(progress, large.size());
   EXPECT_EQ(objects().Stat(kGroup, "a/large").value(), put.object);
   EXPECT_TRUE(objects().Get(kGroup, "a/large").value() == large);
@@ -111,14 +112,14 @@ TEST_F(ObjectClientTest, BlockingCalls) {
   EXPECT_TRUE(part == large.substr(100'000, 700'000));
   EXPECT_EQ(progress, part.size());
 
-  ASSERT_TRUE(objects().Put(kGroup, "a/empty", "").done());
-  ASSERT_TRUE(objects().Put(kGroup, "b", "small").done());
+  ASSERT_TRUE(objects().Put(kGroup, "a/empty", "").ok());
+  ASSERT_TRUE(objects().Put(kGroup, "b", "small").ok());
   EXPECT_EQ(objects().Get(kGroup, "a/empty").value(), "");
   const ObjectPage first = objects().List(kGroup, "a/", "", 1).value();
   ASSERT_EQ(first.objects.size(), 1u);
   EXPECT_TRUE(first.has_more);
   EXPECT_EQ(objects().List(kGroup, "a/", first.objects[0].key).value().objects, std::vector{put.object});
-  EXPECT_TRUE(objects().Delete(kGroup, "b").done());
+  EXPECT_TRUE(objects().Delete(kGroup, "b").ok());
   EXPECT_TRUE(absl::IsNotFound(objects().Get(kGroup, "b").status()));
   EXPECT_TRUE(absl::IsUnavailable(objects().Stat(kGroup + 1, "b").status()));
 
@@ -142,12 +143,12 @@ TEST_F(ObjectClientTest, AsynchronousCalls) {
     const std::string key = std::to_string(i);
     const std::string bytes = key + Pattern(i == 0 ? 500'000 : i);
     client.PutAsync(kGroup, key, bytes, [=](const ObjectWriteResult& put) {
-      EXPECT_TRUE(put.done()) << put.status;
+      EXPECT_TRUE(put.ok()) << put.status;
       EXPECT_TRUE(absl::IsFailedPrecondition(client.Stat(kGroup, key).status()));
       client.GetAsync(kGroup, key, {}, [=](const absl::StatusOr<std::string>& read) {
         EXPECT_TRUE(read.ok() && *read == bytes) << read.status();
         client.DeleteAsync(kGroup, key, [finished](const ObjectWriteResult& removal) {
-          EXPECT_TRUE(removal.done()) << removal.status;
+          EXPECT_TRUE(removal.ok()) << removal.status;
           finished->count_down();
         });
       });
@@ -173,7 +174,7 @@ TEST_F(ObjectClientTest, APutSurvivesTheLossOfTheLeader) {
   const ObjectWriteResult put = objects().Put(kGroup, "key", SourceOf(bytes), [&](uint64_t stored) {
     if (stored > 500'000 && !std::exchange(has_stopped, true)) StopLeader();
   });
-  ASSERT_TRUE(put.done()) << put.status;
+  ASSERT_TRUE(put.ok()) << put.status;
   EXPECT_TRUE(objects().Get(kGroup, "key").value() == bytes);
 }
 

@@ -1,20 +1,32 @@
-// These types are shared by ObjectClient and ObjectCaller.
-#ifndef LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_TYPES_H_
-#define LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_TYPES_H_
+// These types describe objects, and the options and results of the operations on them.
+#ifndef LOCKSTEP_EXTRAS_GROUPS_OBJECTS_OBJECT_TYPES_H_
+#define LOCKSTEP_EXTRAS_GROUPS_OBJECTS_OBJECT_TYPES_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <string>
+#include <vector>
 
 #include "absl/status/status.h"
-#include "extras/groups/objects/object_format.h"
-#include "runtime/client/answer.h"
+#include "runtime/driver/outcome.h"
 
 namespace lockstep {
 
-using ObjectInfo = runtime::objects::ObjectInfo;
+struct ObjectInfo {
+  std::string key;
+  uint64_t version = 0;  // The version is the NameOfEntry of the command that created the object, and is never 0.
+  uint64_t length = 0;
+  uint32_t crc32c = 0;  // The checksum covers the whole object.
+
+  friend bool operator==(const ObjectInfo&, const ObjectInfo&) = default;
+};
+
 // An ObjectPage is one page of a listing. If `has_more` is set, pass the last key as `after` to get the next page.
-using ObjectPage = runtime::objects::ListReply;
+struct ObjectPage {
+  std::vector<ObjectInfo> objects;
+  bool has_more = false;
+};
 
 struct ObjectClientOptions {
   // Objects are written and read in chunks of this size, from 1 byte to 2 MiB. An object smaller than one chunk is
@@ -48,7 +60,6 @@ struct ObjectWriteResult {
   ObjectInfo object;    // Describes the new object after a successful put.
 
   bool ok() const { return outcome == Outcome::kOk; }
-  bool done() const { return ok(); }  // Earlier releases used this name.
 };
 
 // A get reads the part of this range that lies within the object.
@@ -64,4 +75,4 @@ using ObjectProgress = std::function<void(uint64_t bytes)>;
 
 }  // namespace lockstep
 
-#endif  // LOCKSTEP_EXTRAS_GROUPS_CLIENT_OBJECTS_OBJECT_TYPES_H_
+#endif  // LOCKSTEP_EXTRAS_GROUPS_OBJECTS_OBJECT_TYPES_H_

@@ -1,4 +1,4 @@
-#include "extras/groups/host/group_set_options.h"
+#include "extras/groups/host/component_options.h"
 
 #include <algorithm>
 
