@@ -46,31 +46,16 @@ class Renewer {
 }  // namespace
 
 absl::StatusOr<std::string> FileStore::Reserve(int64_t lease_millis) {
-  const int64_t now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
-  lockstep::Answer answer = names_.Propose(absl::StrCat("reserve ", lease_millis, " ", now));
-  if (answer.ok() && answer.reply == "invalid") {
-    if (absl::Status status = CheckIdsAreUnused(); !status.ok()) return status;
-    answer = names_.Propose(absl::StrCat("reserve ", lease_millis));
+  // The group refuses the command until it has reached kNamesVersion, soon after all of its replicas are first up.
+  for (int attempt = 0; attempt < 100; ++attempt) {
+    const int64_t now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+    const lockstep::Answer answer = names_.Propose(absl::StrCat("reserve ", lease_millis, " ", now));
+    if (!answer.ok()) return answer.why;
+    if (answer.reply != "invalid") return answer.reply;
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
-  if (!answer.ok()) return answer.why;
-  return answer.reply;
-}
-
-absl::Status FileStore::CheckIdsAreUnused() {
-  absl::Status doubt;
-  // The names are asked again after each data group, because its objects may be those of a concurrent put.
-  for (uint64_t group = kFirstDataGroup;; ++group) {
-    const lockstep::Answer is_new = names_.Propose("new");
-    if (!is_new.ok()) return is_new.why;
-    if (is_new.reply != "yes") return absl::OkStatus();
-    if (!doubt.ok() || group > kLastDataGroup) return doubt;
-    const absl::StatusOr<lockstep::ObjectPage> page = objects_.List(group, "", "", /*limit=*/1);
-    doubt = page.status();
-    if (!page.ok() || page->objects.empty()) continue;
-    doubt = absl::FailedPreconditionError(
-        absl::StrCat("the names have been lost, and a put would replace objects that group ", group,
-                     " still has: start all servers of the names group, with this release"));
-  }
+  return absl::FailedPreconditionError(
+      "the names group cannot give out ids yet: start all of its servers at the same time, with this release");
 }
 
 absl::Status FileStore::Put(const std::string& name, const lockstep::ObjectSource& source,
@@ -201,7 +186,7 @@ absl::Status FileStore::TrackBackup(const std::string& verb, uint64_t group, con
   }
   if (answer.reply == "early") return absl::UnavailableError("the backup of the names (group 1) is not complete yet");
   if (!answer.ok() && verb == "begin") return absl::UnavailableError(answer.why.message());
-  std::string why = answer.ok() ? "the names group runs an earlier release" : std::string(answer.why.message());
+  std::string why = answer.ok() ? "the names group answers " + answer.reply : std::string(answer.why.message());
   if (answer.reply == "late") why = "a data group was saved before the names";
   if (answer.reply == "expired") why = "it was completed or abandoned before, or was idle for a day";
   return absl::FailedPreconditionError(absl::StrCat("the backup ", name, " may lack the data of some files (", why,

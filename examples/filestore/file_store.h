@@ -59,8 +59,6 @@ class FileStore {
  private:
   // Returns the response to a reservation.
   absl::StatusOr<std::string> Reserve(int64_t lease_millis);
-  // Below kNamesVersion, ids begin at 1. Fails if such a names group is new, and the data groups have objects.
-  absl::Status CheckIdsAreUnused();
   absl::Status TrackBackup(const std::string& verb, uint64_t group, const std::string& name);
 
   const lockstep::GroupClient names_;

@@ -1,11 +1,11 @@
 // NamesReplica is a replica of the names group: a NameMachine with sessions.
 //
 // A new group takes its first id from the wall clock, which a state machine must not read. The leader therefore appends
-// its time to the commands that may need it (names.h), before they enter the log. This also serves the clients of
-// earlier releases, which send no time.
+// its time to the commands that may need it (names.h), before they enter the log.
 #ifndef LOCKSTEP_EXAMPLES_FILESTORE_NAMES_REPLICA_H_
 #define LOCKSTEP_EXAMPLES_FILESTORE_NAMES_REPLICA_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -44,7 +44,7 @@ class NamesReplica final : public lockstep::ReplicaMachine {
       std::string logged = sessions_.timed()->ProposedAt(millis, command);
       if (lockstep::runtime::SessionOfCommand(command) == 0 || command.size() < header_bytes_) return logged;
       const std::string_view request = command.substr(header_bytes_);
-      // Earlier releases ignore the arguments of `sweep`, but refuse a `reserve` with a time.
+      // Below kNamesVersion, the group refuses a `reserve` with a time.
       if (request == "sweep" || (request.starts_with("reserve ") && sessions_.cluster_version() >= kNamesVersion))
         absl::StrAppend(&logged, " ", clock_.ReadWallMillis());
       return logged;
