@@ -36,7 +36,6 @@ using runtime::RaiseFileLimit;
 using runtime::ReadToEnd;
 using runtime::RestoreBackup;
 using runtime::SessionMachine;
-using runtime::SharedBytes;
 using runtime::SnapshotSource;
 using runtime::StateMachine;
 using runtime::TextSource;

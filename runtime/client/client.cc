@@ -31,10 +31,6 @@ ClientCallKind KindOf(ReadLevel level) {
   return level == ReadLevel::kStale ? ClientCallKind::kReadStale : ClientCallKind::kReadLinearizable;
 }
 
-int64_t DefaultTimeoutMicros(const ClientOptions& options) {
-  return options.default_timeout.has_value() ? options.default_timeout->micros() : options.patience_micros;
-}
-
 absl::Status Check(const std::vector<std::string>& members, const ClientOptions& options) {
   if (members.empty()) return absl::InvalidArgumentError("client: no member address is given");
   for (const std::string& member : members) {
@@ -44,8 +40,7 @@ absl::Status Check(const std::vector<std::string>& members, const ClientOptions&
       return absl::InvalidArgumentError(absl::StrCat(member, ": a member address needs a host and a non-zero port"));
     }
   }
-  if (options.patience_micros <= 0) return absl::InvalidArgumentError("client: `patience_micros` is not positive");
-  if (options.session_micros < DefaultTimeoutMicros(options)) {
+  if (options.session_micros < options.default_timeout.micros()) {
     return absl::InvalidArgumentError("client: `session_micros` is less than the default timeout");
   }
   if (options.window == 0 || options.window > runtime::kOpenCommandsMax) {
@@ -75,7 +70,7 @@ class Client::Impl {
     client::CallerOptions& caller = caller_options_.caller;
     caller.connection.cluster = options.cluster;
     caller.connection.checks_names = options.checks_certificate_names;
-    caller.default_timeout_micros = DefaultTimeoutMicros(options);
+    caller.default_timeout_micros = options.default_timeout.micros();
     caller.window = options.window;
     caller.session_ttl_millis = options.session_micros / 1000;
     caller_ = std::make_unique<client::Caller>(host(), addresses_, caller);
@@ -90,7 +85,7 @@ class Client::Impl {
     return thread_.Post([this, task = std::move(task)] { task(UseMultiCaller()); });
   }
 
-  void Call(GroupId group, ClientCallKind kind, std::string bytes, Done done, int64_t timeout_micros) {
+  void Call(GroupId group, ClientCallKind kind, std::string bytes, Done done, std::optional<CallTimeout> timeout) {
     if (!thread_.CheckRunning().ok()) return;
     if (const auto span = runtime::BeginRequest(kind == ClientCallKind::kPropose ? "Propose" : "Read", bytes)) {
       done = [span, done = std::move(done)](Answer answer) {
@@ -106,6 +101,7 @@ class Client::Impl {
       Release(size);
       return done({Outcome::kRefused, absl::ResourceExhaustedError("this client has too many pending requests"), ""});
     }
+    const int64_t timeout_micros = timeout.value_or(options_.default_timeout).micros();
     auto start = [this, group, kind, bytes = std::move(bytes), size, timeout_micros, done = std::move(done)]() mutable {
       auto finish = [this, size, done = std::move(done)](Answer answer) mutable {
         thread_.Defer([this, size, done = std::move(done), answer = std::move(answer)]() mutable {
@@ -122,18 +118,17 @@ class Client::Impl {
     thread_.Post(std::move(start)).IgnoreError();
   }
 
-  std::future<Answer> Begin(GroupId group, ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
+  std::future<Answer> Begin(GroupId group, ClientCallKind kind, std::string bytes, std::optional<CallTimeout> timeout) {
     auto promise = std::make_shared<std::promise<Answer>>();
     auto answer = promise->get_future();
     Call(
-        group, kind, std::move(bytes), [promise](Answer given) { promise->set_value(std::move(given)); },
-        timeout_micros);
+        group, kind, std::move(bytes), [promise](Answer given) { promise->set_value(std::move(given)); }, timeout);
     return answer;
   }
 
-  Answer Await(GroupId group, ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
+  Answer Await(GroupId group, ClientCallKind kind, std::string bytes, std::optional<CallTimeout> timeout) {
     if (absl::Status status = thread_.CheckMayWait(); !status.ok()) return {Outcome::kRefused, status, ""};
-    return Begin(group, kind, std::move(bytes), timeout_micros).get();
+    return Begin(group, kind, std::move(bytes), timeout).get();
   }
 
  private:
@@ -195,36 +190,28 @@ Client::~Client() { impl_->thread().Stop(impl_); }
 
 const absl::Status& Client::status() const { return impl_->status(); }
 
-void Client::Propose(std::string command, Done done) { Propose(std::move(command), std::move(done), 0); }
-
-void Client::Read(std::string query, ReadLevel level, Done done) { Read(std::move(query), level, std::move(done), 0); }
-
-Answer Client::Propose(std::string command) { return Propose(std::move(command), int64_t{0}); }
-
-Answer Client::Read(std::string query, ReadLevel level) { return Read(std::move(query), level, int64_t{0}); }
-
-void Client::Propose(std::string command, Done done, int64_t timeout_micros) {
-  impl_->Call(std::nullopt, ClientCallKind::kPropose, std::move(command), std::move(done), timeout_micros);
+void Client::Propose(std::string command, Done done, std::optional<CallTimeout> timeout) {
+  impl_->Call(std::nullopt, ClientCallKind::kPropose, std::move(command), std::move(done), timeout);
 }
 
-void Client::Read(std::string query, ReadLevel level, Done done, int64_t timeout_micros) {
-  impl_->Call(std::nullopt, KindOf(level), std::move(query), std::move(done), timeout_micros);
+void Client::Read(std::string query, ReadLevel level, Done done, std::optional<CallTimeout> timeout) {
+  impl_->Call(std::nullopt, KindOf(level), std::move(query), std::move(done), timeout);
 }
 
-Answer Client::Propose(std::string command, int64_t timeout_micros) {
-  return impl_->Await(std::nullopt, ClientCallKind::kPropose, std::move(command), timeout_micros);
+Answer Client::Propose(std::string command, std::optional<CallTimeout> timeout) {
+  return impl_->Await(std::nullopt, ClientCallKind::kPropose, std::move(command), timeout);
 }
 
-Answer Client::Read(std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->Await(std::nullopt, KindOf(level), std::move(query), timeout_micros);
+Answer Client::Read(std::string query, ReadLevel level, std::optional<CallTimeout> timeout) {
+  return impl_->Await(std::nullopt, KindOf(level), std::move(query), timeout);
 }
 
-std::future<Answer> Client::ProposeAsync(std::string command, int64_t timeout_micros) {
-  return impl_->Begin(std::nullopt, ClientCallKind::kPropose, std::move(command), timeout_micros);
+std::future<Answer> Client::ProposeAsync(std::string command, std::optional<CallTimeout> timeout) {
+  return impl_->Begin(std::nullopt, ClientCallKind::kPropose, std::move(command), timeout);
 }
 
-std::future<Answer> Client::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->Begin(std::nullopt, KindOf(level), std::move(query), timeout_micros);
+std::future<Answer> Client::ReadAsync(std::string query, ReadLevel level, std::optional<CallTimeout> timeout) {
+  return impl_->Begin(std::nullopt, KindOf(level), std::move(query), timeout);
 }
 
 GroupClient Client::group(uint64_t group) { return {*impl_, group}; }
@@ -235,28 +222,30 @@ bool Client::IsOwnThread() const { return impl_->thread().IsCurrent(); }
 
 void Client::Defer(std::function<void()> callback) { impl_->thread().Defer(std::move(callback)); }
 
-void GroupClient::Propose(std::string command, Client::Done done, int64_t timeout_micros) const {
-  client_->Call(group_, ClientCallKind::kPropose, std::move(command), std::move(done), timeout_micros);
+void GroupClient::Propose(std::string command, Client::Done done, std::optional<CallTimeout> timeout) const {
+  client_->Call(group_, ClientCallKind::kPropose, std::move(command), std::move(done), timeout);
 }
 
-void GroupClient::Read(std::string query, ReadLevel level, Client::Done done, int64_t timeout_micros) const {
-  client_->Call(group_, KindOf(level), std::move(query), std::move(done), timeout_micros);
+void GroupClient::Read(std::string query, ReadLevel level, Client::Done done,
+                       std::optional<CallTimeout> timeout) const {
+  client_->Call(group_, KindOf(level), std::move(query), std::move(done), timeout);
 }
 
-Answer GroupClient::Propose(std::string command, int64_t timeout_micros) const {
-  return client_->Await(group_, ClientCallKind::kPropose, std::move(command), timeout_micros);
+Answer GroupClient::Propose(std::string command, std::optional<CallTimeout> timeout) const {
+  return client_->Await(group_, ClientCallKind::kPropose, std::move(command), timeout);
 }
 
-Answer GroupClient::Read(std::string query, ReadLevel level, int64_t timeout_micros) const {
-  return client_->Await(group_, KindOf(level), std::move(query), timeout_micros);
+Answer GroupClient::Read(std::string query, ReadLevel level, std::optional<CallTimeout> timeout) const {
+  return client_->Await(group_, KindOf(level), std::move(query), timeout);
 }
 
-std::future<Answer> GroupClient::ProposeAsync(std::string command, int64_t timeout_micros) const {
-  return client_->Begin(group_, ClientCallKind::kPropose, std::move(command), timeout_micros);
+std::future<Answer> GroupClient::ProposeAsync(std::string command, std::optional<CallTimeout> timeout) const {
+  return client_->Begin(group_, ClientCallKind::kPropose, std::move(command), timeout);
 }
 
-std::future<Answer> GroupClient::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) const {
-  return client_->Begin(group_, KindOf(level), std::move(query), timeout_micros);
+std::future<Answer> GroupClient::ReadAsync(std::string query, ReadLevel level,
+                                           std::optional<CallTimeout> timeout) const {
+  return client_->Begin(group_, KindOf(level), std::move(query), timeout);
 }
 
 }  // namespace lockstep

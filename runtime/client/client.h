@@ -15,6 +15,7 @@
 #ifndef LOCKSTEP_RUNTIME_CLIENT_CLIENT_H_
 #define LOCKSTEP_RUNTIME_CLIENT_CLIENT_H_
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -22,7 +23,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "runtime/driver/outcome.h"
@@ -37,13 +37,10 @@ class MultiCaller;
 
 class GroupClient;
 
-using ClientTls = TlsFiles;  // Earlier releases used this name.
-
 struct ClientOptions {
   // The cluster id must equal the members' `NodeOptions::cluster`. If it is 0, the client adopts the cluster id of the
   // first member that it reaches.
   uint64_t cluster = 0;
-  int64_t patience_micros = 10'000'000;  // This is the default timeout unless `default_timeout` is set.
   // Requests beyond `requests_max` pending requests or `bytes_max` pending bytes are refused. At most `window`
   // requests, which may not exceed 1024, are in flight to a group at a time.
   size_t requests_max = 100'000;
@@ -57,7 +54,7 @@ struct ClientOptions {
   // If false, a member's certificate need not carry the member's node name, but must be valid for the host name or
   // IP address that the client connects to.
   bool checks_certificate_names = true;
-  std::optional<CallTimeout> default_timeout = {};  // Applies to the calls that name no timeout.
+  CallTimeout default_timeout = std::chrono::seconds(10);  // Applies to the calls that name no timeout.
 };
 
 class Client final {
@@ -75,22 +72,17 @@ class Client final {
   const absl::Status& status() const;
 
   using Done = std::function<void(Answer)>;
+  // A request without a `timeout` has the options' `default_timeout`.
   // These methods submit a request and call `done` exactly once with its answer.
-  void Propose(std::string command, Done done);
-  void Read(std::string query, ReadLevel level, Done done);
+  void Propose(std::string command, Done done, std::optional<CallTimeout> timeout = {});
+  void Read(std::string query, ReadLevel level, Done done, std::optional<CallTimeout> timeout = {});
   // These methods block until the answer arrives. They are refused if called from a callback of this client.
-  Answer Propose(std::string command);
-  Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable);
-
-  // These overloads time out after `timeout_micros`. A timeout of 0 means the default timeout.
-  void Propose(std::string command, Done done, int64_t timeout_micros);
-  void Read(std::string query, ReadLevel level, Done done, int64_t timeout_micros);
-  Answer Propose(std::string command, int64_t timeout_micros);
-  Answer Read(std::string query, ReadLevel level, int64_t timeout_micros);
+  Answer Propose(std::string command, std::optional<CallTimeout> timeout = {});
+  Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable, std::optional<CallTimeout> timeout = {});
   // These methods return a future immediately. A callback of this client must not wait for the future.
-  std::future<Answer> ProposeAsync(std::string command, int64_t timeout_micros = 0);
+  std::future<Answer> ProposeAsync(std::string command, std::optional<CallTimeout> timeout = {});
   std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
-                                int64_t timeout_micros = 0);
+                                std::optional<CallTimeout> timeout = {});
 
   // Returns a handle for requests to `group`. Use it if the processes host many groups. The call is cheap.
   GroupClient group(uint64_t group);
@@ -101,25 +93,6 @@ class Client final {
   absl::Status Post(std::function<void(client::MultiCaller&)> task);
   // Returns true if called from a callback or a task of this client. Waiting for the client there would deadlock.
   bool IsOwnThread() const;
-
-  // ---- These overloads take the timeout as a std::chrono duration. Prefer them to those above.
-
-  void Propose(std::string command, Done done, CallTimeout timeout) {
-    Propose(std::move(command), std::move(done), timeout.micros());
-  }
-  void Read(std::string query, ReadLevel level, Done done, CallTimeout timeout) {
-    Read(std::move(query), level, std::move(done), timeout.micros());
-  }
-  Answer Propose(std::string command, CallTimeout timeout) { return Propose(std::move(command), timeout.micros()); }
-  Answer Read(std::string query, ReadLevel level, CallTimeout timeout) {
-    return Read(std::move(query), level, timeout.micros());
-  }
-  std::future<Answer> ProposeAsync(std::string command, CallTimeout timeout) {
-    return ProposeAsync(std::move(command), timeout.micros());
-  }
-  std::future<Answer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) {
-    return ReadAsync(std::move(query), level, timeout.micros());
-  }
 
  private:
   friend class GroupClient;
@@ -140,34 +113,14 @@ class GroupClient final {
  public:
   uint64_t id() const { return group_; }
 
-  void Propose(std::string command, Client::Done done, int64_t timeout_micros = 0) const;
-  void Read(std::string query, ReadLevel level, Client::Done done, int64_t timeout_micros = 0) const;
-  Answer Propose(std::string command, int64_t timeout_micros = 0) const;
-  Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable, int64_t timeout_micros = 0) const;
-  std::future<Answer> ProposeAsync(std::string command, int64_t timeout_micros = 0) const;
+  void Propose(std::string command, Client::Done done, std::optional<CallTimeout> timeout = {}) const;
+  void Read(std::string query, ReadLevel level, Client::Done done, std::optional<CallTimeout> timeout = {}) const;
+  Answer Propose(std::string command, std::optional<CallTimeout> timeout = {}) const;
+  Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable,
+              std::optional<CallTimeout> timeout = {}) const;
+  std::future<Answer> ProposeAsync(std::string command, std::optional<CallTimeout> timeout = {}) const;
   std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
-                                int64_t timeout_micros = 0) const;
-
-  // ---- These overloads take the timeout as a std::chrono duration. Prefer them to those above.
-
-  void Propose(std::string command, Client::Done done, CallTimeout timeout) const {
-    Propose(std::move(command), std::move(done), timeout.micros());
-  }
-  void Read(std::string query, ReadLevel level, Client::Done done, CallTimeout timeout) const {
-    Read(std::move(query), level, std::move(done), timeout.micros());
-  }
-  Answer Propose(std::string command, CallTimeout timeout) const {
-    return Propose(std::move(command), timeout.micros());
-  }
-  Answer Read(std::string query, ReadLevel level, CallTimeout timeout) const {
-    return Read(std::move(query), level, timeout.micros());
-  }
-  std::future<Answer> ProposeAsync(std::string command, CallTimeout timeout) const {
-    return ProposeAsync(std::move(command), timeout.micros());
-  }
-  std::future<Answer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) const {
-    return ReadAsync(std::move(query), level, timeout.micros());
-  }
+                                std::optional<CallTimeout> timeout = {}) const;
 
  private:
   friend class Client;

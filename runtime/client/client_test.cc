@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <chrono>
 #include <filesystem>
 #include <future>
 #include <memory>
@@ -30,6 +31,10 @@ class Member {
       : directory_(testing::TempDir() + "/client_test") {
     std::filesystem::remove_all(directory_);
     runtime::NodeOptions options;
+    options.driver.machine_thread = false;
+    options.driver.apply_commands_max = 1024;
+    options.state_check_micros = 0;
+    options.log = nullptr;
     options.cluster = 42;
     options.id = {1, 0};
     options.directory = directory_;
@@ -57,7 +62,7 @@ class Member {
 
 ClientOptions ShortTimeoutOptions() {
   ClientOptions options;
-  options.patience_micros = 1'000'000;
+  options.default_timeout = std::chrono::seconds(1);
   return options;
 }
 
@@ -97,7 +102,7 @@ TEST(ClientTest, AddressesManyGroups) {
   std::thread server([&loop] { loop.Run(); });
   {
     ClientOptions options;
-    options.patience_micros = 60'000'000;
+    options.default_timeout = std::chrono::seconds(60);
     Client client({address}, options);
     EXPECT_EQ(client.group(7).Propose("a").reply, "1");
     EXPECT_EQ(client.group(8).ProposeAsync(large).get().reply, "1");
@@ -149,6 +154,10 @@ TEST(ClientTest, MembersRefuseToServeWhatClientsCouldNotUse) {
   EXPECT_EQ(member.node->ServeClients("127.0.0.1:0").code(), absl::StatusCode::kFailedPrecondition);
   runtime::MapMachine plain;
   runtime::NodeOptions options;
+  options.driver.machine_thread = false;
+  options.driver.apply_commands_max = 1024;
+  options.state_check_micros = 0;
+  options.log = nullptr;
   options.cluster = 42;
   options.id = {1, 0};
   options.directory = testing::TempDir() + "/client_test_plain";
@@ -164,11 +173,11 @@ TEST(ClientTest, TlsRequiresACertificateFromTheAuthority) {
   runtime::Certificates others(testing::TempDir() + "/client_others");
   Member member(ours.Make("lockstep-node-1"));
   const auto ask = [&member](const runtime::TlsFiles& files, ClientOptions options = ShortTimeoutOptions()) {
-    options.tls = ClientTls{files.certificate, files.key, files.authority, ""};
+    options.tls = TlsFiles{files.certificate, files.key, files.authority, ""};
     return Client({member.address}, options).Propose("a=1");
   };
   const runtime::TlsFiles mine = ours.Make("somebody");
-  const Answer answer = ask(mine, {.patience_micros = 60'000'000});
+  const Answer answer = ask(mine, {.default_timeout = std::chrono::seconds(60)});
   EXPECT_TRUE(answer.ok()) << answer.why;
   runtime::TlsFiles strange = others.Make("somebody");
   EXPECT_EQ(ask(strange).outcome, Outcome::kRefused);
@@ -183,7 +192,7 @@ TEST(ClientTest, ServerWithoutAMemberNameIsRejected) {
   Member member(ours.Make("somebody-else"));
   const runtime::TlsFiles mine = ours.Make("somebody");
   ClientOptions options = ShortTimeoutOptions();
-  options.tls = ClientTls{mine.certificate, mine.key, mine.authority, ""};
+  options.tls = TlsFiles{mine.certificate, mine.key, mine.authority, ""};
   const Answer answer = Client({member.address}, options).Propose("a=1");
   EXPECT_EQ(answer.outcome, Outcome::kRefused);
   EXPECT_NE(answer.why.message().find("the certificate was issued to somebody-else"), absl::string_view::npos)

@@ -1,6 +1,6 @@
 // Consensus is the interface through which a program submits requests to a node.
 //
-// Driver and Node implement it. An accepted request is answered exactly once, by a later call of `done`. If a method
+// Driver and Group implement it. An accepted request is answered exactly once, by a later call of `done`. If a method
 // returns an error, `done` is not called. Errors: InvalidArgument if the request is too large to replicate
 // (`RequestLimits::command_bytes_max`, limits.h); ResourceExhausted if it exceeds the request budgets;
 // FailedPrecondition if the node has stopped.

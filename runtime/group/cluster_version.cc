@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "runtime/peers/peers.h"
+
 namespace lockstep::runtime {
 
 ClusterVersionKeeper::ClusterVersionKeeper(const PartHost& host, const SessionMachine& machine)

@@ -63,11 +63,18 @@ TEST_F(MachineKindTest, TheEncodingCanBeFixed) {
   Bootstrap();
   const std::string command = EncodeEndSession(0, 7);
   EXPECT_EQ(ProcessOf(1).own.applied[Propose(1, command).index].bytes, command);
-  options_.command_encoding = CommandEncoding::kSession;
+}
+
+TEST_F(MachineKindTest, ClientsCommandsNeedAHeaderButNoMark) {
+  setup_.has_sessions = true;
   Bootstrap();
-  EXPECT_EQ(Put(1).code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(Propose(1, EncodeClusterVersion(9)).status.code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(Propose(1, '\1' + std::string(8, '\0') + "k=v").status, absl::OkStatus());
+  const auto propose = [this](const std::string& command) {
+    return AwaitRequest(
+        [&](const AnswerDone& done) { return At(1).encoded_requests().Propose(SharedBytes(command), done); });
+  };
+  EXPECT_EQ(propose("k=v").status.code(), absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(propose(EncodeClusterVersion(9)).status.code(), absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(propose('\1' + std::string(8, '\0') + "k=v").status, absl::OkStatus());
   EXPECT_EQ(Read(1, "k").reply, "v");
 }
 

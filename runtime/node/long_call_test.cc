@@ -1,6 +1,7 @@
 // Tests that a slow state machine call delays only the requests that need the state machine.
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <condition_variable>
 #include <filesystem>
 #include <future>
@@ -15,7 +16,7 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kLong = 60'000'000;
+constexpr std::chrono::seconds kLong(60);
 
 // One of this state machine's methods blocks until the test releases it.
 class SlowMachine final : public StateMachine {
@@ -83,6 +84,10 @@ struct Case {
 
 NodeOptions OptionsFor(const std::string& directory) {
   NodeOptions options;
+  options.driver.machine_thread = false;
+  options.driver.apply_commands_max = 1024;
+  options.state_check_micros = 0;
+  options.log = nullptr;
   options.cluster = 42;
   options.id = {1, 0};
   options.directory = directory;
@@ -106,7 +111,7 @@ TEST_P(LongCallTest, TheNodeGoesOnWhileItsMachineWorks) {
   }
 
   const auto propose = [&node](const std::string& command, std::promise<Answer>& done) {
-    return (*node)->Propose(SharedBytes(command), [&done](Answer answer) { done.set_value(std::move(answer)); });
+    return (*node)->Propose(command, [&done](Answer answer) { done.set_value(std::move(answer)); });
   };
   const auto read = [&node](std::promise<Answer>& done) {
     return (*node)->Read("a", ReadLevel::kStale, [&done](Answer answer) { done.set_value(std::move(answer)); });
@@ -175,7 +180,7 @@ TEST(LongRestoreTest, TheNodeTakesPartBeforeItsMachineHasItsState) {
   while ((*node)->status().role != Role::kLeader) {
   }
   std::promise<Answer> answer;
-  ASSERT_TRUE((*node)->Propose(SharedBytes("a=2"), [&answer](Answer a) { answer.set_value(std::move(a)); }).ok());
+  ASSERT_TRUE((*node)->Propose("a=2", [&answer](Answer a) { answer.set_value(std::move(a)); }).ok());
   while ((*node)->status().commit_index < last + 2) {
   }
   machine.LetGo();

@@ -11,12 +11,18 @@
 #include "runtime/group/new_cluster.h"
 #include "runtime/group/recorded_observer.h"
 #include "runtime/node/addresses.h"
+#include "runtime/node/event_logger.h"
 #include "runtime/node/former_members.h"
 #include "runtime/node/incarnation.h"
 #include "runtime/node/member_ids.h"
+#include "runtime/node/node_internals.h"
 #include "runtime/node/node_metrics.h"
 #include "runtime/node/node_vitals.h"
 #include "runtime/posix/absolute_path.h"
+#include "runtime/posix/folders.h"
+#include "runtime/posix/loop.h"
+#include "runtime/posix/posix_entropy.h"
+#include "runtime/posix/posix_files.h"
 #include "runtime/posix/simulator.h"
 #include "runtime/posix/worker.h"
 #include "runtime/remedy.h"
@@ -107,13 +113,63 @@ absl::Status ValidateNodeOptions(const NodeOptions& options) {
   return CheckAddresses(options);
 }
 
+class Node::Impl {
+ public:
+  Impl(EventLoop& loop, const NodeOptions& options, NodeObserver* observer, std::unique_ptr<NodeWatch> watch);
+  ~Impl();
+
+ private:
+  friend class Node;
+  friend struct NodeInternals;
+
+  std::string Metrics() const;
+  void Backup(const std::string& directory, ReadLevel level, AnswerDone done);
+  absl::Status ServeClients(const std::string& address, const std::string& announced);
+  absl::Status OpenFiles(StateMachine& machine);
+  NodeId FindMember(NodeId given) const;
+  // Returns a path of the data directory that stays valid if the directory is renamed.
+  std::string root() const;
+  void OpenRecording();
+  absl::StatusOr<std::shared_ptr<TlsContext>> LoadCertificates(const TlsPolicy& policy) const;
+  absl::Status StartGroup(StateMachine& machine);
+  absl::Status ServeMetrics();
+  void WriteBackup(absl::StatusOr<std::unique_ptr<Files>> files, ReadLevel level);
+
+  EventLoop& loop_;
+  NodeOptions options_;
+  std::unique_ptr<NodeObserver> logger_;
+  NodeObserver* observer_;  // This is the first of `recorded_`, `logger_` and the program's. Each tells the next.
+  // In the order in which each is built on those before it.
+  PosixEntropy entropy_;
+  std::unique_ptr<NodeWatch> watch_;  // This is null in production.
+  std::shared_ptr<void> lock_;
+  std::unique_ptr<Files> backup_files_;  // The background of `files_` writes to it.
+  bool is_backing_up_ = false;
+  std::unique_ptr<Files> files_;
+  std::unique_ptr<Files> aside_;  // For a state machine that has a thread of its own, or reads files.
+  std::unique_ptr<Files> recording_files_;
+  std::unique_ptr<NodeObserver> recorded_;  // Null: nothing is recorded.
+  Recorder* recorder_ = nullptr;            // Its.
+  std::unique_ptr<Network> network_;
+  std::unique_ptr<Network> shared_network_;  // Over the other, if the options ask for it.
+  std::unique_ptr<Network> client_network_;
+  std::unique_ptr<MemberIds> member_ids_;
+  std::unique_ptr<Group> group_;
+  std::unique_ptr<NodeVitals> vitals_;  // This is null in a simulation.
+  std::unique_ptr<Network> metrics_network_;
+  std::unique_ptr<MetricsPort> metrics_port_;
+  AnswerDone opening_backup_;  // This callback is set while `backup_opener_` opens a backup's directory.
+  std::unique_ptr<Worker> backup_opener_;
+  Lifetime lifetime_;
+};
+
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(EventLoop& loop, const NodeOptions& options, StateMachine& machine,
                                                   NodeObserver* observer) {
   if (absl::Status status = ValidateNodeOptions(options); !status.ok()) return status;
   NodeOptions used = options;
   used.driver.reports_leading = observer != nullptr;
   std::unique_ptr<NodeWatch> watch = PrepareIfSimulated(used);
-  std::unique_ptr<Node> node(new Node(loop, used, observer, std::move(watch)));
+  auto node = std::make_unique<Impl>(loop, used, observer, std::move(watch));
   absl::Status status = node->OpenFiles(machine);
   if (status.ok()) node->OpenRecording();
   if (status.ok()) status = node->StartGroup(machine);
@@ -124,17 +180,21 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(EventLoop& loop, const NodeOpt
   }
   if (node->watch_ != nullptr) node->watch_->EndStartup(status);
   if (!status.ok()) return status;
-  return node;
+  return std::unique_ptr<Node>(new Node(std::move(node)));
 }
 
-Node::Node(EventLoop& loop, const NodeOptions& options, NodeObserver* observer, std::unique_ptr<NodeWatch> watch)
+Node::Node(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Node::~Node() = default;
+
+Node::Impl::Impl(EventLoop& loop, const NodeOptions& options, NodeObserver* observer, std::unique_ptr<NodeWatch> watch)
     : loop_(loop),
       options_(paths::WithAbsolutePaths(options)),
       observer_(observer),
       entropy_(loop.calls()),
       watch_(std::move(watch)) {}
 
-Node::~Node() {
+Node::Impl::~Impl() {
   if (group_ != nullptr) group_->Flush();
   if (member_ids_ != nullptr) member_ids_->Stop();
   if (opening_backup_ != nullptr) {
@@ -142,7 +202,7 @@ Node::~Node() {
   }
 }
 
-absl::Status Node::OpenFiles(StateMachine& machine) {
+absl::Status Node::Impl::OpenFiles(StateMachine& machine) {
   if (!loop_.status().ok()) return loop_.status();
   auto files = OpenDirectory(loop_, options_.directory, SyncMethod::kBest);
   if (!files.ok()) return files.status();
@@ -193,15 +253,15 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
   return absl::OkStatus();
 }
 
-std::string Node::root() const { return loop_.simulated() != nullptr ? options_.directory : files_->PlaceOf(""); }
+std::string Node::Impl::root() const { return loop_.simulated() != nullptr ? options_.directory : files_->PlaceOf(""); }
 
 const std::vector<absl::Status>& Node::exposed_folders() const {
   static const auto* const none = new std::vector<absl::Status>();
-  return loop_.simulated() != nullptr ? *none : static_cast<const PosixFiles&>(*files_).exposed();
+  return impl_->loop_.simulated() != nullptr ? *none : static_cast<const PosixFiles&>(*impl_->files_).exposed();
 }
 
 // What goes wrong with a recording costs the recording alone.
-void Node::OpenRecording() {
+void Node::Impl::OpenRecording() {
   if (options_.recording_bytes == 0) return;
   auto files = OpenDirectory(loop_, root(), SyncMethod::kThread);
   if (!files.ok()) return;
@@ -214,7 +274,7 @@ void Node::OpenRecording() {
 }
 
 // Null if there are none.
-absl::StatusOr<std::shared_ptr<TlsContext>> Node::LoadCertificates(const TlsPolicy& policy) const {
+absl::StatusOr<std::shared_ptr<TlsContext>> Node::Impl::LoadCertificates(const TlsPolicy& policy) const {
   if (!options_.tls.has_value()) return nullptr;
   return TlsContext::Load(*options_.tls, policy,
                           [observer = observer_](TlsEvent event, const std::string& whom, const auto& why) {
@@ -222,7 +282,7 @@ absl::StatusOr<std::shared_ptr<TlsContext>> Node::LoadCertificates(const TlsPoli
                           });
 }
 
-absl::Status Node::StartGroup(StateMachine& machine) {
+absl::Status Node::Impl::StartGroup(StateMachine& machine) {
   auto tls = LoadCertificates(options_.tls_policy);
   if (!tls.ok()) return tls.status();
   if (loop_.simulated() == nullptr) {
@@ -247,19 +307,24 @@ absl::Status Node::StartGroup(StateMachine& machine) {
   return group_->Start(parts);
 }
 
-absl::Status Node::ServeMetrics() {
+absl::Status Node::Impl::ServeMetrics() {
   if (options_.metrics_address.empty()) return absl::OkStatus();
   metrics_network_ = OpenNetworkOn(
       loop_, nullptr, TcpOptions{.reserved_files = 150, .paused = ReportPauses(observer_, "monitoring clients")});
-  metrics_port_ = std::make_unique<MetricsPort>(loop_, *metrics_network_, MetricsPort::Pages{.metrics = [this] { return Metrics(); }, .health = [this] { return status().health(); }});
+  metrics_port_ =
+      std::make_unique<MetricsPort>(loop_, *metrics_network_,
+                                    MetricsPort::Pages{.metrics = [this] { return Metrics(); },
+                                                       .health = [this] { return group_->status().health(); }});
   return metrics_port_->Listen(options_.metrics_address);
 }
 
-std::string Node::Metrics() const { return MetricsOf(*group_) + (vitals_ != nullptr ? vitals_->Metrics() : ""); }
+std::string Node::Impl::Metrics() const { return MetricsOf(*group_) + (vitals_ != nullptr ? vitals_->Metrics() : ""); }
 
-std::string Node::metrics_address() const { return metrics_port_ == nullptr ? "" : metrics_port_->address(); }
+std::string Node::metrics_address() const {
+  return impl_->metrics_port_ == nullptr ? "" : impl_->metrics_port_->address();
+}
 
-void Node::Backup(const std::string& directory, ReadLevel level, AnswerDone done) {
+void Node::Impl::Backup(const std::string& directory, ReadLevel level, AnswerDone done) {
   if (std::exchange(is_backing_up_, true)) {
     loop_.RunAfter(0, [done = std::move(done)] {
       done({.status = absl::UnavailableError("this node is writing a backup already")});
@@ -277,7 +342,7 @@ void Node::Backup(const std::string& directory, ReadLevel level, AnswerDone done
   });
 }
 
-void Node::WriteBackup(absl::StatusOr<std::unique_ptr<Files>> files, ReadLevel level) {
+void Node::Impl::WriteBackup(absl::StatusOr<std::unique_ptr<Files>> files, ReadLevel level) {
   AnswerDone done = std::exchange(opening_backup_, nullptr);
   is_backing_up_ = files.ok();
   if (!files.ok()) return done({.status = files.status()});
@@ -299,19 +364,19 @@ absl::Status RestoreBackup(const std::string& backup, const NodeOptions& options
   return status;
 }
 
-NodeId Node::FindMember(NodeId given) const { return member_ids_->Find(given); }
+NodeId Node::Impl::FindMember(NodeId given) const { return member_ids_->Find(given); }
 
 absl::StatusOr<RequestId> Node::ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) {
-  return member_ids_->ChangeConfiguration(change, std::move(done));
+  return impl_->member_ids_->ChangeConfiguration(change, std::move(done));
 }
 
 void Node::AddMember(NodeId node, const std::string& address, AnswerDone done) {
   const absl::Status status = CheckAddress("address", address, true);
-  if (status.ok()) return member_ids_->AddMember(node, address, std::move(done));
-  loop_.RunAfter(0, [status, done = std::move(done)] { done({.status = status}); });
+  if (status.ok()) return impl_->member_ids_->AddMember(node, address, std::move(done));
+  impl_->loop_.RunAfter(0, [status, done = std::move(done)] { done({.status = status}); });
 }
 
-absl::Status Node::ServeClients(const std::string& address, const std::string& announced) {
+absl::Status Node::Impl::ServeClients(const std::string& address, const std::string& announced) {
   if (absl::Status status = group_->CanServeClients(); !status.ok()) return status;
   if (absl::Status status = CheckClientAddress(address, announced); !status.ok()) return status;
   auto tls = LoadCertificates(ClientPortPolicy(options_.tls_policy));
@@ -324,5 +389,83 @@ absl::Status Node::ServeClients(const std::string& address, const std::string& a
   client_network_ = std::move(network);
   return absl::OkStatus();
 }
+
+absl::Status Node::ServeClients(const std::string& address, const std::string& announced) {
+  return impl_->ServeClients(address, announced);
+}
+
+void Node::Backup(const std::string& directory, ReadLevel level, AnswerDone done) {
+  impl_->Backup(directory, level, std::move(done));
+}
+
+std::string Node::Metrics() const { return impl_->Metrics(); }
+
+absl::StatusOr<RequestId> Node::Propose(std::string command, AnswerDone done) {
+  return impl_->group_->Propose(SharedBytes(std::move(command)), std::move(done));
+}
+
+absl::StatusOr<RequestId> Node::Read(std::string query, ReadLevel level, AnswerDone done) {
+  return impl_->group_->Read(std::move(query), level, std::move(done));
+}
+
+absl::StatusOr<RequestId> Node::TransferLeadership(NodeId target, AnswerDone done) {
+  return impl_->group_->TransferLeadership(impl_->FindMember(target), std::move(done));
+}
+
+absl::StatusOr<RequestId> Node::AwaitCurrentState(AnswerDone done) {
+  return impl_->group_->AwaitCurrentState(std::move(done));
+}
+
+void Node::HandOver(AnswerDone done) { impl_->group_->HandOver(std::move(done)); }
+
+void Node::Cancel(RequestId id) { impl_->group_->Cancel(id); }
+
+void Node::TakeSnapshot() { impl_->group_->TakeSnapshot(); }
+
+void Node::ReclaimLogSpace() { impl_->group_->ReclaimLogSpace(); }
+
+absl::Status Node::log_space() const { return impl_->group_->log_space(); }
+
+void Node::RetryLogAllocation() { impl_->group_->RetryLogAllocation(); }
+
+void Node::CompareStates(AnswerDone done) { impl_->group_->CompareStates(std::move(done)); }
+
+std::string Node::client_address() const { return impl_->group_->client_address(); }
+
+void Node::Promote(NodeId node, AnswerDone done) { impl_->group_->Promote(impl_->FindMember(node), std::move(done)); }
+
+void Node::RemoveMember(NodeId node, AnswerDone done) {
+  impl_->group_->Remove(impl_->FindMember(node), std::move(done));
+}
+
+void Node::SetAddress(NodeId peer, const std::string& address) {
+  impl_->group_->SetAddress(impl_->FindMember(peer), address);
+}
+
+void Node::Forget(NodeId peer) { impl_->group_->Forget(impl_->FindMember(peer)); }
+
+std::string Node::address() const { return impl_->group_->address(); }
+
+std::map<NodeId, PeerTraffic> Node::traffic() const { return impl_->group_->traffic(); }
+
+std::optional<uint32_t> Node::ApplicationVersionOf(NodeId peer) const {
+  return impl_->group_->ApplicationVersionOf(impl_->FindMember(peer));
+}
+
+void Node::RequireApplicationVersion(uint32_t minimum) { impl_->group_->RequireApplicationVersion(minimum); }
+
+void Node::SetNoteReceiver(ReceiveNote receive) { impl_->group_->SetNoteReceiver(std::move(receive)); }
+
+void Node::SendNote(NodeId dest, std::string_view bytes) { impl_->group_->SendNote(impl_->FindMember(dest), bytes); }
+
+NodeStatus Node::status() const { return impl_->group_->status(); }
+
+const State& Node::state() const { return impl_->group_->state(); }
+
+const NodeOptions& Node::options() const { return impl_->options_; }
+
+Group& NodeInternals::GroupOf(Node& node) { return *node.impl_->group_; }
+
+Recorder* NodeInternals::RecorderOf(Node& node) { return node.impl_->recorder_; }
 
 }  // namespace lockstep::runtime

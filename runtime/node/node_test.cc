@@ -12,14 +12,18 @@
 #include <vector>
 
 #include "runtime/machine/map_machine.h"
+#include "runtime/node/node_internals.h"
 #include "runtime/node/node_thread.h"
+#include "runtime/posix/folders.h"
+#include "runtime/posix/posix_files.h"
+#include "runtime/posix/system_calls.h"
 #include "runtime/storage/blobs/file_data_store.h"
 #include "tests/support/scratch.h"
 
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kLong = 30'000'000;
+constexpr std::chrono::seconds kLong(30);
 
 Configuration Founders(uint32_t count) {
   Configuration configuration;
@@ -40,6 +44,10 @@ class NodeTest : public testing::Test {
 
   NodeOptions OptionsOf(uint32_t number) const {
     NodeOptions options;
+    options.driver.machine_thread = false;
+    options.driver.apply_commands_max = 1024;
+    options.state_check_micros = 0;
+    options.log = nullptr;
     options.cluster = 42;
     options.id = {number, 0};
     options.directory = root_ + "/" + std::to_string(number);
@@ -369,7 +377,7 @@ TEST_F(NodeTest, OnlyAProgramsObserverMakesTheLeaseBinding) {
   for (NodeObserver* const observer : {&own, static_cast<NodeObserver*>(nullptr)}) {
     MapMachine machine;
     NodeThread::Start(options, machine, observer).value()->Run([observer](Node& node) {
-      EXPECT_EQ(node.group().options().driver.reports_leading, observer != nullptr);
+      EXPECT_EQ(NodeInternals::GroupOf(node).options().driver.reports_leading, observer != nullptr);
     });
   }
 }
@@ -429,7 +437,7 @@ TEST_F(NodeTest, WhoIsAddedIsReachedAfterRestartsAndHearsOfItsRemoval) {
   EXPECT_EQ(nodes_[4]->status().removed, absl::OkStatus());
   nodes_[4].reset();
   ASSERT_EQ(ProposeSomewhere("a=3").status, absl::OkStatus());
-  ASSERT_EQ(nodes_[leader_]->Remove(fourth, kLong).status, absl::OkStatus());
+  ASSERT_EQ(nodes_[leader_]->RemoveMember(fourth, kLong).status, absl::OkStatus());
   ASSERT_EQ(Start(4, options), absl::OkStatus());
   for (int i = 0; i < 3000 && nodes_[4]->status().removed.ok(); ++i) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -546,7 +554,7 @@ TEST_F(NodeTest, AnOlderCopyOfAFolderIsNoticed) {
 
 TEST_F(NodeTest, OneCallerWaitsNoLongerThanItsTimeAllows) {
   ASSERT_EQ(Start(1, OptionsOf(1)), absl::OkStatus());  // Without the others nothing is decided.
-  const Answer answer = nodes_[1]->Read("a", ReadLevel::kLinearizable, 20'000);
+  const Answer answer = nodes_[1]->Read("a", ReadLevel::kLinearizable, std::chrono::milliseconds(20));
   EXPECT_TRUE(answer.status.code() == absl::StatusCode::kUnknown ||
               answer.status.code() == absl::StatusCode::kUnavailable)
       << answer.status;
@@ -556,7 +564,7 @@ TEST_F(NodeTest, WhoWaitsIsAnsweredWhenTheNodeEnds) {
   ASSERT_EQ(Start(1, OptionsOf(1)), absl::OkStatus());
   int answers = 0;
   for (int i = 0; i < 10; ++i) {
-    const absl::Status status = nodes_[1]->Propose(SharedBytes(std::string("a=1")), [&answers](const Answer& answer) {
+    const absl::Status status = nodes_[1]->Propose("a=1", [&answers](const Answer& answer) {
       EXPECT_FALSE(answer.status.ok());
       ++answers;
     });
@@ -572,9 +580,8 @@ TEST_F(NodeTest, WhatExceedsTheBudgetIsRefused) {
   options.driver.requests.bytes_max = 1000;
   ASSERT_EQ(Start(1, options), absl::OkStatus());
   nodes_[1]->Run([](Node& node) {
-    for (int i = 0; i < 2; ++i)
-      EXPECT_TRUE(node.Propose(SharedBytes(std::string(400, 'x')), [](const Answer&) {}).ok());
-    EXPECT_EQ(node.Propose(SharedBytes(std::string(400, 'x')), [](const Answer&) {}).status().code(),
+    for (int i = 0; i < 2; ++i) EXPECT_TRUE(node.Propose(std::string(400, 'x'), [](const Answer&) {}).ok());
+    EXPECT_EQ(node.Propose(std::string(400, 'x'), [](const Answer&) {}).status().code(),
               absl::StatusCode::kResourceExhausted);
     EXPECT_TRUE(node.Read("x", ReadLevel::kStale, [](const Answer&) {}).ok());
     EXPECT_EQ(node.Read("x", ReadLevel::kStale, [](const Answer&) {}).status().code(),

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/node/node_internals.h"
 #include "runtime/node/observer_thread.h"
 #include "runtime/node/request_queue.h"
 #include "runtime/posix/absolute_path.h"
@@ -22,7 +23,9 @@ struct NodeThread::Impl {
                  [this](uint64_t /*group*/, RequestId id) { node->Cancel(id); }) {}
 
   RequestQueue::Start Proposal() {
-    return [this](SharedBytes command, AnswerDone done) { return node->Propose(std::move(command), std::move(done)); };
+    return [this](SharedBytes command, AnswerDone done) {
+      return NodeInternals::GroupOf(*node).Propose(std::move(command), std::move(done));
+    };
   }
 
   RequestQueue::Start Query(ReadLevel level) {
@@ -84,74 +87,65 @@ NodeThread::~NodeThread() {
   impl_->observer_thread.reset();
 }
 
-absl::Status NodeThread::Propose(SharedBytes command, AnswerDone done) {
-  return Propose(std::move(command), std::move(done), CallTimeout::kMicrosMax);
+absl::Status NodeThread::Propose(std::string command, AnswerDone done, CallTimeout timeout) {
+  return impl_->requests.Submit(0, SharedBytes(std::move(command)), timeout.micros(), impl_->Proposal(),
+                                std::move(done), "Propose");
 }
 
-absl::Status NodeThread::Read(std::string query, ReadLevel level, AnswerDone done) {
-  return Read(std::move(query), level, std::move(done), CallTimeout::kMicrosMax);
+absl::Status NodeThread::Read(std::string query, ReadLevel level, AnswerDone done, CallTimeout timeout) {
+  return impl_->requests.Submit(0, SharedBytes(std::move(query)), timeout.micros(), impl_->Query(level),
+                                std::move(done), "Read");
 }
 
-absl::Status NodeThread::Propose(SharedBytes command, AnswerDone done, int64_t timeout_micros) {
-  return impl_->requests.Submit(0, std::move(command), timeout_micros, impl_->Proposal(), std::move(done), "Propose");
+std::future<lockstep::Answer> NodeThread::ProposeAsync(std::string command, CallTimeout timeout) {
+  return impl_->requests.Begin<lockstep::Answer>(0, SharedBytes(std::move(command)), timeout.micros(),
+                                                 impl_->Proposal(), "Propose");
 }
 
-absl::Status NodeThread::Read(std::string query, ReadLevel level, AnswerDone done, int64_t timeout_micros) {
-  return impl_->requests.Submit(0, SharedBytes(std::move(query)), timeout_micros, impl_->Query(level), std::move(done),
-                                "Read");
+std::future<lockstep::Answer> NodeThread::ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) {
+  return impl_->requests.Begin<lockstep::Answer>(0, SharedBytes(std::move(query)), timeout.micros(),
+                                                 impl_->Query(level), "Read");
 }
 
-std::future<lockstep::Answer> NodeThread::ProposeAsync(std::string command, int64_t timeout_micros) {
-  return impl_->requests.Begin<lockstep::Answer>(0, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal(),
-                                              "Propose");
+Answer NodeThread::Propose(std::string command, CallTimeout timeout) {
+  return impl_->requests.Await(0, SharedBytes(std::move(command)), timeout.micros(), impl_->Proposal(), "Propose");
 }
 
-std::future<lockstep::Answer> NodeThread::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->requests.Begin<lockstep::Answer>(0, SharedBytes(std::move(query)), timeout_micros, impl_->Query(level),
-                                              "Read");
+Answer NodeThread::Read(std::string query, ReadLevel level, CallTimeout timeout) {
+  return impl_->requests.Await(0, SharedBytes(std::move(query)), timeout.micros(), impl_->Query(level), "Read");
 }
 
-Answer NodeThread::Propose(std::string command, int64_t timeout_micros) {
-  return impl_->requests.Await(0, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal(), "Propose");
+Answer NodeThread::ChangeConfiguration(const ConfigurationChange& change, CallTimeout timeout) {
+  return impl_->Await("ChangeConfiguration", timeout.micros(), &Node::ChangeConfiguration, change);
 }
 
-Answer NodeThread::Read(std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->requests.Await(0, SharedBytes(std::move(query)), timeout_micros, impl_->Query(level), "Read");
+Answer NodeThread::TransferLeadership(NodeId target, CallTimeout timeout) {
+  return impl_->Await("TransferLeadership", timeout.micros(), &Node::TransferLeadership, target);
 }
 
-Answer NodeThread::ChangeConfiguration(const ConfigurationChange& change, int64_t timeout_micros) {
-  return impl_->Await("ChangeConfiguration", timeout_micros, &Node::ChangeConfiguration, change);
+Answer NodeThread::HandOver(CallTimeout timeout) { return impl_->Await("HandOver", timeout.micros(), &Node::HandOver); }
+
+Answer NodeThread::AddMember(NodeId node, const std::string& address, CallTimeout timeout) {
+  return impl_->Await("AddMember", timeout.micros(), &Node::AddMember, node, address);
 }
 
-Answer NodeThread::TransferLeadership(NodeId target, int64_t timeout_micros) {
-  return impl_->Await("TransferLeadership", timeout_micros, &Node::TransferLeadership, target);
+Answer NodeThread::Promote(NodeId node, CallTimeout timeout) {
+  return impl_->Await("Promote", timeout.micros(), &Node::Promote, node);
 }
 
-Answer NodeThread::HandOver(int64_t timeout_micros) {
-  return impl_->Await("HandOver", timeout_micros, &Node::HandOver);
+Answer NodeThread::RemoveMember(NodeId node, CallTimeout timeout) {
+  return impl_->Await("RemoveMember", timeout.micros(), &Node::RemoveMember, node);
 }
 
-Answer NodeThread::AddMember(NodeId node, const std::string& address, int64_t timeout_micros) {
-  return impl_->Await("AddMember", timeout_micros, &Node::AddMember, node, address);
+Answer NodeThread::Backup(const std::string& directory, ReadLevel level, CallTimeout timeout) {
+  return impl_->Await("Backup", timeout.micros(), &Node::Backup, paths::AbsolutePath(directory), level);
 }
 
-Answer NodeThread::Promote(NodeId node, int64_t timeout_micros) {
-  return impl_->Await("Promote", timeout_micros, &Node::Promote, node);
+Answer NodeThread::CompareStates(CallTimeout timeout) {
+  return impl_->Await("CompareStates", timeout.micros(), &Node::CompareStates);
 }
 
-Answer NodeThread::Remove(NodeId node, int64_t timeout_micros) {
-  return impl_->Await("RemoveMember", timeout_micros, &Node::RemoveMember, node);
-}
-
-Answer NodeThread::Backup(const std::string& directory, ReadLevel level, int64_t timeout_micros) {
-  return impl_->Await("Backup", timeout_micros, &Node::Backup, paths::AbsolutePath(directory), level);
-}
-
-Answer NodeThread::CompareStates(int64_t timeout_micros) {
-  return impl_->Await("CompareStates", timeout_micros, &Node::CompareStates);
-}
-
-absl::Status NodeThread::WaitUntilReady(int64_t timeout_micros) {
+absl::Status NodeThread::WaitUntilReady(CallTimeout timeout) {
   constexpr std::chrono::microseconds kRetryDelay(10'000);
   if (absl::Status status = impl_->thread.CheckMayWait(); !status.ok()) return status;
   const SpanId span = BeginRequest("WaitUntilReady", "");
@@ -159,7 +153,7 @@ absl::Status NodeThread::WaitUntilReady(int64_t timeout_micros) {
     EndRequest(span, status.ok() ? Outcome::kOk : Outcome::kRefused, status, "");
     return status;
   };
-  const auto left_micros = [this, deadline = impl_->requests.Deadline(timeout_micros)] {
+  const auto left_micros = [this, deadline = impl_->requests.Deadline(timeout.micros())] {
     return deadline - impl_->loop.ReadMonotonic().micros;
   };
   while (true) {

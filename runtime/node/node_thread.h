@@ -8,14 +8,11 @@
 #ifndef LOCKSTEP_RUNTIME_NODE_NODE_THREAD_H_
 #define LOCKSTEP_RUNTIME_NODE_NODE_THREAD_H_
 
-#include <atomic>
-#include <cstdint>
+#include <chrono>
 #include <functional>
 #include <future>
 #include <memory>
 #include <string>
-#include <thread>
-#include <utility>
 
 #include "absl/status/statusor.h"
 #include "runtime/node/node.h"
@@ -37,32 +34,30 @@ class NodeThread final {
   // Errors: ResourceExhausted if the budgets do not allow the request, FailedPrecondition during the destructor; then
   // `done` does not run. What the node itself refuses (Driver), a command that is too large for one, is an answer.
 
-  absl::Status Propose(SharedBytes command, AnswerDone done);
-  absl::Status Read(std::string query, ReadLevel level, AnswerDone done);
-  // After `timeout_micros`, these withdraw the request and answer that it may have happened.
-  absl::Status Propose(SharedBytes command, AnswerDone done, int64_t timeout_micros);
-  absl::Status Read(std::string query, ReadLevel level, AnswerDone done, int64_t timeout_micros);
+  // After `timeout`, these withdraw the request and answer that it may have happened.
+  absl::Status Propose(std::string command, AnswerDone done, CallTimeout timeout = std::chrono::hours::max());
+  absl::Status Read(std::string query, ReadLevel level, AnswerDone done,
+                    CallTimeout timeout = std::chrono::hours::max());
   // These do the same with a future, which also carries a refusal.
-  std::future<lockstep::Answer> ProposeAsync(std::string command, int64_t timeout_micros);
-  std::future<lockstep::Answer> ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros);
+  std::future<lockstep::Answer> ProposeAsync(std::string command, CallTimeout timeout);
+  std::future<lockstep::Answer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout);
 
-  // ---- Waiting, for `timeout_micros` at most; then the request is withdrawn and may have happened.
+  // ---- Waiting, for `timeout` at most; then the request is withdrawn and may have happened.
 
-  Answer Propose(std::string command, int64_t timeout_micros);
-  Answer Read(std::string query, ReadLevel level, int64_t timeout_micros);
-  Answer ChangeConfiguration(const ConfigurationChange& change, int64_t timeout_micros);
-  Answer TransferLeadership(NodeId target, int64_t timeout_micros);
-  Answer HandOver(int64_t timeout_micros);
-  Answer AddMember(NodeId node, const std::string& address, int64_t timeout_micros);
-  Answer Promote(NodeId node, int64_t timeout_micros);
-  Answer RemoveMember(NodeId node, int64_t timeout_micros) { return Remove(node, timeout_micros); }
-  Answer Remove(NodeId node, int64_t timeout_micros);  // Earlier releases used this name.
+  Answer Propose(std::string command, CallTimeout timeout);
+  Answer Read(std::string query, ReadLevel level, CallTimeout timeout);
+  Answer ChangeConfiguration(const ConfigurationChange& change, CallTimeout timeout);
+  Answer TransferLeadership(NodeId target, CallTimeout timeout);
+  Answer HandOver(CallTimeout timeout);
+  Answer AddMember(NodeId node, const std::string& address, CallTimeout timeout);
+  Answer Promote(NodeId node, CallTimeout timeout);
+  Answer RemoveMember(NodeId node, CallTimeout timeout);
   // See Node::Backup. A backup that times out goes on.
-  Answer Backup(const std::string& directory, ReadLevel level, int64_t timeout_micros);
-  Answer CompareStates(int64_t timeout_micros);
+  Answer Backup(const std::string& directory, ReadLevel level, CallTimeout timeout);
+  Answer CompareStates(CallTimeout timeout);
   // Waits until this node is a member, has a leader, and has applied everything committed before the call.
   // Errors: DeadlineExceeded with the last obstacle; the node's error if it has stopped.
-  absl::Status WaitUntilReady(int64_t timeout_micros);
+  absl::Status WaitUntilReady(CallTimeout timeout);
 
   // Serves clients of other processes: see Node::ServeClients.
   absl::Status ServeClients(const std::string& address, const std::string& announced = "");
@@ -72,40 +67,6 @@ class NodeThread final {
   std::string Metrics();
   // Runs `work` on the node's thread and waits for its end: for everything else.
   void Run(const std::function<void(Node&)>& work);
-
-  // ---- These overloads take the timeout as a std::chrono duration. Prefer them to those above.
-
-  absl::Status Propose(SharedBytes command, AnswerDone done, CallTimeout timeout) {
-    return Propose(std::move(command), std::move(done), timeout.micros());
-  }
-  absl::Status Read(std::string query, ReadLevel level, AnswerDone done, CallTimeout timeout) {
-    return Read(std::move(query), level, std::move(done), timeout.micros());
-  }
-  std::future<lockstep::Answer> ProposeAsync(std::string command, CallTimeout timeout) {
-    return ProposeAsync(std::move(command), timeout.micros());
-  }
-  std::future<lockstep::Answer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) {
-    return ReadAsync(std::move(query), level, timeout.micros());
-  }
-  Answer Propose(std::string command, CallTimeout timeout) { return Propose(std::move(command), timeout.micros()); }
-  Answer Read(std::string query, ReadLevel level, CallTimeout timeout) {
-    return Read(std::move(query), level, timeout.micros());
-  }
-  Answer ChangeConfiguration(const ConfigurationChange& change, CallTimeout timeout) {
-    return ChangeConfiguration(change, timeout.micros());
-  }
-  Answer TransferLeadership(NodeId target, CallTimeout timeout) { return TransferLeadership(target, timeout.micros()); }
-  Answer HandOver(CallTimeout timeout) { return HandOver(timeout.micros()); }
-  Answer AddMember(NodeId node, const std::string& address, CallTimeout timeout) {
-    return AddMember(node, address, timeout.micros());
-  }
-  Answer Promote(NodeId node, CallTimeout timeout) { return Promote(node, timeout.micros()); }
-  Answer RemoveMember(NodeId node, CallTimeout timeout) { return Remove(node, timeout.micros()); }
-  Answer Backup(const std::string& directory, ReadLevel level, CallTimeout timeout) {
-    return Backup(directory, level, timeout.micros());
-  }
-  Answer CompareStates(CallTimeout timeout) { return CompareStates(timeout.micros()); }
-  absl::Status WaitUntilReady(CallTimeout timeout) { return WaitUntilReady(timeout.micros()); }
 
  private:
   struct Impl;

@@ -10,8 +10,9 @@
 namespace lockstep::runtime {
 namespace {
 
-// The AdmissionQueue derives its target latency from this election timeout, whatever the groups have.
-constexpr int64_t kUsualElectionMicros = 250'000;
+// Each AdmissionQueue takes its target latency as a fixed fraction of this time, and measures anew after being idle for
+// this long. It is the same for all groups, whatever their options.
+constexpr int64_t kAdmissionScaleMicros = 250'000;
 constexpr size_t kIdleLanesMax = 1024;
 
 // A thread that has ever made a call without waiting for it may rely on the order of its requests.
@@ -111,7 +112,7 @@ void RequestQueue::StartQueued() {
     free_slots_.pop_back();
     Slot& slot = slots_[index];
     AdmissionQueue& lane =
-        lanes_.try_emplace({queued.group, queued.start.target_type()}, loop_, loop_, kUsualElectionMicros)
+        lanes_.try_emplace({queued.group, queued.start.target_type()}, loop_, loop_, kAdmissionScaleMicros)
             .first->second;
     slot = {slot.generation, std::move(queued)};
     Admit(index, lane, now);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/posix/system_calls.h"
 
 namespace lockstep::runtime {
 namespace {

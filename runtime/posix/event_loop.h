@@ -7,23 +7,17 @@
 #ifndef LOCKSTEP_RUNTIME_POSIX_EVENT_LOOP_H_
 #define LOCKSTEP_RUNTIME_POSIX_EVENT_LOOP_H_
 
-#include <atomic>
 #include <cstdint>
-#include <deque>
 #include <functional>
-#include <map>
 #include <memory>
-#include <mutex>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "runtime/clock.h"
-#include "runtime/posix/system_calls.h"
-#include "runtime/task_queue.h"
 
 namespace lockstep::runtime {
 
 class ProgramLoop;
+class SystemCalls;
 
 // How long the loop's thread was busy at a time, while everything else had to wait.
 struct LoopTurns {
@@ -36,14 +30,15 @@ struct LoopTurns {
 
 class EventLoop final : public Clock, public Scheduler {
  public:
+  EventLoop();
   // `calls` outlive the loop, and are what everything on it asks the kernel by.
-  explicit EventLoop(SystemCalls& calls = SystemCalls::Kernel());
+  explicit EventLoop(SystemCalls& calls);
   ~EventLoop() override;
-  SystemCalls& calls() const { return calls_; }
+  SystemCalls& calls() const;
   // Not OK: the kernel refused what a loop needs (descriptors, memory); then nothing can be watched or run.
-  const absl::Status& status() const { return status_; }
+  const absl::Status& status() const;
   // Returns what does this loop's work in a simulated program, or null in production.
-  ProgramLoop* simulated() const { return simulated_.get(); }
+  ProgramLoop* simulated() const;
 
   // Machine time that goes on while the machine sleeps.
   Now ReadMonotonic() const override;
@@ -51,7 +46,7 @@ class EventLoop final : public Clock, public Scheduler {
   TaskId RunAfter(int64_t delay_micros, Task task) override;
   void Cancel(TaskId id) override;
   // Returns the scheduler for urgent tasks. They keep their order with the others, unless those overrun a turn.
-  Scheduler& urgent() { return urgent_scheduler_; }
+  Scheduler& urgent();
 
   // Runs `task` once no other task is due, before the loop waits or stops. While the loop stays busy, it runs at the
   // end of the first turn that ends kGatherMicros or more after this one began. For work that is cheaper in larger
@@ -82,75 +77,14 @@ class EventLoop final : public Clock, public Scheduler {
   static bool IsRunningHere();
 
   // On the loop's thread.
-  const LoopTurns& turns() const { return turns_; }
+  const LoopTurns& turns() const;
   // Clears turns(). The current turn counts from now on.
   void ResetTurns();
 
  private:
-  class UrgentScheduler final : public Scheduler {
-   public:
-    explicit UrgentScheduler(EventLoop& loop) : loop_(loop) {}
-    TaskId RunAfter(int64_t delay_micros, Task task) override;
-    void Cancel(TaskId id) override { loop_.Cancel(id); }
+  class Impl;
 
-   private:
-    EventLoop& loop_;
-  };
-  struct Watched {
-    Ready handler;
-    uint32_t events = 0;
-    bool is_urgent = false;
-    bool is_known = false;  // To the kernel.
-    bool waits = false;     // To be told to the kernel again.
-  };
-  struct Event {
-    std::weak_ptr<Watched> watched;
-    uint32_t events = 0;
-  };
-
-  int64_t ReadMicros(clockid_t clock = CLOCK_BOOTTIME) const;
-  TaskId Add(TaskQueue& queue, int64_t delay_micros, Task task);
-  // Returns when the first task is due, or INT64_MAX.
-  int64_t NextDue() const;
-  bool has_idle_tasks() const { return !idle_tasks_.empty() || !urgent_idle_tasks_.empty(); }
-  void Tell(int fd, const std::shared_ptr<Watched>& watched);
-  void Wake();
-  void SetTimer(int64_t now, int64_t due);
-  // Waits until a descriptor is ready, and at most until `due`, which may be INT64_MAX.
-  void WaitForEvents(int64_t now, int64_t due);
-  void RunReady();
-  void RunUrgentReady();
-  void RunPosted();
-  void RunDue();
-  void RunUrgentDue(int64_t due_micros);
-  void RunQueued();
-  bool IsTimeForIdleTasks(int64_t now) const;
-  void RunIdleTasks(int64_t now);
-  void EndTurn(int64_t now);
-
-  SystemCalls& calls_;
-  std::unique_ptr<ProgramLoop> simulated_;
-  absl::Status status_;
-  int epoll_fd_ = -1;
-  int urgent_epoll_fd_ = -1;  // This watches the urgent descriptors again, and is asked only during a backlog.
-  int wake_fd_ = -1;
-  int timer_fd_ = -1;              // This ends a wait, because the timeout of epoll_wait counts only milliseconds.
-  int64_t timer_due_ = INT64_MAX;  // The timer expires at this time, or is not set.
-  std::map<int, std::shared_ptr<Watched>> watched_;
-  std::deque<Event> ready_;
-  TaskQueue tasks_;
-  TaskQueue urgent_tasks_;
-  UrgentScheduler urgent_scheduler_{*this};
-  std::deque<Task> queued_tasks_;
-  std::deque<Task> idle_tasks_;
-  std::vector<Task> urgent_idle_tasks_;
-  int64_t idle_tasks_due_ = 0;  // Even if the loop is busy then.
-  int64_t turn_begun_ = 0;
-  LoopTurns turns_;
-  std::atomic<bool> stopped_{false};
-
-  std::mutex mutex_;
-  std::vector<Task> posted_;  // Guarded by mutex_.
+  const std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace lockstep::runtime

@@ -1,5 +1,6 @@
 #include "runtime/posix/pooled_files.h"
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <future>

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/posix/system_calls.h"
 #include "runtime/posix/tcp_network.h"
 
 namespace lockstep::runtime {

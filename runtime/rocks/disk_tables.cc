@@ -12,9 +12,11 @@
 
 #include "core/check.h"
 #include "runtime/machine/position_row.h"
+#include "runtime/machine/retired.h"
 #include "runtime/rocks/rocksdb_options.h"
 #include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/sorted_files.h"
+#include "runtime/rocks/state_files.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -228,6 +230,7 @@ DiskTables::DiskTables(const DiskTablesOptions& options, std::shared_ptr<StateFi
                        std::shared_ptr<rocksdb::Cache> rows)
     : options_(options),
       files_(std::move(files)),
+      retired_(std::make_unique<Retired<StateFiles>>()),
       rows_(std::move(rows)),
       state_(std::make_shared<State>(files_, files_->kept_state() != 0 ? files_->kept_state() : files_->MakeState())),
       changes_(std::make_unique<Changes>()) {
@@ -235,6 +238,8 @@ DiskTables::DiskTables(const DiskTablesOptions& options, std::shared_ptr<StateFi
 }
 
 DiskTables::~DiskTables() = default;
+
+StateFigures DiskTables::figures() const { return files_->figures(); }
 
 // Returns a row's cache key: the table number (one byte), the state's key prefix, and `key`. The row's RocksDB key is
 // the same string without the first byte.
@@ -340,7 +345,7 @@ absl::Status DiskTables::Commit(LogPosition last, std::span<const Note> notes) {
 }
 
 std::function<absl::Status()> DiskTables::Sync() {
-  return retired_.CloseWith([files = files_] { return files->Sync(); });
+  return retired_->CloseWith([files = files_] { return files->Sync(); });
 }
 
 std::string DiskTables::checkpoint_form() const {
@@ -364,7 +369,7 @@ std::function<absl::StatusOr<DurableMachine::Copied>()> DiskTables::Copy() {
 absl::Status DiskTables::RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) {
   auto next = files_->Replace(files);
   if (!next.ok()) return next.status();
-  retired_.Add(std::exchange(files_, *std::move(next)));
+  retired_->Add(std::exchange(files_, *std::move(next)));
   rows_ = rocksdb::NewLRUCache(options_.cache_bytes / kRowsPart);
   state_ = std::make_shared<State>(files_, files_->kept_state());
   state_->serves = true;

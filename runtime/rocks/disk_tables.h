@@ -26,10 +26,18 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "runtime/machine/durable_machine.h"
-#include "runtime/machine/retired.h"
-#include "runtime/rocks/state_files.h"
+#include "runtime/rocks/storage_settings.h"
+
+namespace rocksdb {
+class Cache;
+}  // namespace rocksdb
 
 namespace lockstep::runtime {
+
+class StateFiles;
+class StorageEnvironment;
+template <typename Files>
+class Retired;
 
 struct DiskTable {
   std::string name;
@@ -122,7 +130,7 @@ class DiskTables final : public DurableMachine {
   // Implements StateMachine::Restore, which is called only if the tables are not persistent.
   absl::Status Load(SnapshotSource& source) { return Restore({}, {}, source); }
   bool lasts() const { return options_.lasts; }
-  StateFigures figures() const { return files_->figures(); }
+  StateFigures figures() const;
 
   absl::StatusOr<LogPosition> Open(std::vector<Note>& notes) override;
   absl::Status Commit(LogPosition last, std::span<const Note> notes) override;
@@ -145,7 +153,7 @@ class DiskTables final : public DurableMachine {
 
   const DiskTablesOptions options_;
   std::shared_ptr<StateFiles> files_;
-  Retired<StateFiles> retired_;
+  std::unique_ptr<Retired<StateFiles>> retired_;
   std::shared_ptr<rocksdb::Cache> rows_;  // Caches rows that were read and have not changed since.
   std::shared_ptr<State> state_;
   const std::unique_ptr<Changes> changes_;

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "runtime/rocks/disk_tables.h"
 #include "runtime/rocks/rocksdb_versions.h"
 

@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "runtime/driver/driver_options.h"
 #include "server/embed/client.h"
 #include "server/member/restore_options.h"
 #include "server/member/settings.h"
@@ -60,7 +61,7 @@ struct ServerOptions {
   // If `peer_tls.authority` is set, members verify each other's certificates. The files of `peer_tls` and
   // `client_tls` are read again when they change.
   TlsFiles peer_tls = {};
-  std::chrono::milliseconds election_timeout = std::chrono::milliseconds(1000);
+  std::chrono::milliseconds election_timeout = std::chrono::milliseconds(runtime::kDefaultElectionTimeoutMicros / 1000);
 
   // ---- Ports for clients in other processes.
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "runtime/driver/driver_options.h"
 #include "server/common/url.h"
 #include "server/zookeeper/options.h"
 
@@ -100,7 +101,7 @@ struct Settings {
   std::vector<std::string> origins;  // --cors; "*" allows any.
 
   int64_t heartbeat_micros = 100'000;
-  int64_t election_timeout_micros = 1'000'000;
+  int64_t election_timeout_micros = runtime::kDefaultElectionTimeoutMicros;
   uint64_t snapshot_entries = 100'000;
   uint64_t recording_bytes = 256 << 20;
   bool records_answers = false;

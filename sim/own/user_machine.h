@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "runtime/data_store.h"
 #include "runtime/machine/durable_machine.h"
 #include "runtime/machine/forwarding_machine.h"
 #include "sim/choices.h"

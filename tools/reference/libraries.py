@@ -30,18 +30,18 @@ LIBRARIES = {
         "Any thread may call a `NodeThread`. Only the thread of its `EventLoop` may call a `Node`. Only the node may "
         f"call a running state machine. {CALLBACKS}", REQUESTS,
         """runtime/node/node_thread.h runtime/machine/state_machine.h runtime/driver/outcome.h runtime/group/observer.h
-        runtime/node/node.h runtime/driver/consensus.h runtime/node/node_options.h runtime/group/group_options.h
-        runtime/driver/host.h runtime/machine/durable_machine.h runtime/posix/event_loop.h runtime/posix/call_timeout.h
-        runtime/posix/tls_files.h"""),
+        runtime/observers.h runtime/node/node.h runtime/node/node_options.h runtime/group/group_options.h
+        runtime/driver/driver_options.h runtime/machine/durable_machine.h runtime/posix/event_loop.h
+        runtime/posix/call_timeout.h runtime/posix/tls_files.h"""),
     "client": Library(f"Any thread may make any call. {CALLBACKS}", REQUESTS),
     "disk": Library("Only the state machine's methods may use the tables while the node runs.", STATUS),
     "groups": Library(
         f"Any thread may call a `MultiNode`. Only its event loop may call a `GroupSet`. {CALLBACKS}", REQUESTS,
-        """extras/groups/node/multi_node.h extras/groups/node/multi_node_options.h extras/groups/host/group_set_options.h
+        """extras/groups/node/multi_node.h extras/groups/host/group_set_options.h
         extras/groups/host/replica_machine.h"""),
     "objects": Library(
         f"Any thread may call an `ObjectClient`. Only the node's event loop may call an `ObjectReplica`. {CALLBACKS}",
-        REQUESTS, "extras/groups/client/objects/object_client.h extras/groups/client/objects/object_types.h extras/groups/objects/object_options.h"),
+        REQUESTS, "extras/groups/client/objects/object_client.h extras/groups/objects/object_types.h"),
     "kv": Library("Any thread may encode and decode. Only the node may call the store.", STATUS),
     "core": Library(
         "The functions touch only their arguments. Use each `State` from one thread at a time.",

@@ -21,7 +21,7 @@ class ReferenceTest(unittest.TestCase):
         pages = generate.pages()
         self.assertIn("  NodeAnswer Propose(std::string command, CallTimeout timeout);", pages["node.md"])
         self.assertIn("  NodeAnswer Propose(GroupId group,", pages["groups.md"])
-        self.assertIn("  Answer Propose(std::string command, CallTimeout timeout);", pages["client.md"])
+        self.assertIn("  Answer Propose(std::string command, std::optional<CallTimeout> timeout = {});", pages["client.md"])
         self.assertEqual("struct Answer;  // Answer it.\nNodeAnswer F(lockstep::Answer, AnswerDone);",
                          generate.with_public_names(
                              "struct Answer;  // Answer it.\nAnswer F(lockstep::Answer, AnswerDone);",

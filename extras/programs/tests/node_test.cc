@@ -313,7 +313,7 @@ TEST(NodeTest, CallbacksFollowTheRulesOfProduction) {
       node.reset();
       blocked.set_value(status);
     };
-    Expect(run, node->Propose(SharedBytes(std::string("add")), done).ok(), "the command was refused");
+    Expect(run, node->Propose("add", done).ok(), "the command was refused");
     Expect(run, absl::IsFailedPrecondition(blocked.get_future().get()), "a callback has waited for its node");
     Counter restarted;
     Expect(run, StartAlone(restarted)->Propose("", 1s).reply == "2", "the directory was not released");
@@ -331,7 +331,7 @@ TEST(NodeTest, ANodeRunsOnTheProgramsOwnLoop) {
       reply = answer.reply;
       loop.Stop();
     };
-    loop.RunAfter(2'000'000, [&] { node->Propose(SharedBytes(std::string("add")), done).IgnoreError(); });
+    loop.RunAfter(2'000'000, [&] { node->Propose("add", done).IgnoreError(); });
     loop.Run();
     Expect(run, reply == "1", "the command was not applied");
   };

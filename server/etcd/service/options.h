@@ -11,6 +11,7 @@
 
 #include "core/types.h"
 #include "kvsm/cluster_version.h"
+#include "runtime/driver/driver_options.h"
 #include "runtime/entropy.h"
 #include "server/etcd/service/service_observer.h"
 
@@ -83,7 +84,8 @@ struct ServiceOptions {
   Aside prefetch;
 
   int64_t request_timeout_micros = 7'000'000;
-  int64_t election_timeout_micros = 1'000'000;  // This is the configured one; see ServiceContext::TimeoutMicros.
+  int64_t election_timeout_micros =
+      runtime::kDefaultElectionTimeoutMicros;  // This is the configured one; see ServiceContext::TimeoutMicros.
   int64_t poll_micros() const { return PollMicros(election_timeout_micros); }
 
   int64_t progress_notify_micros = 600'000'000;

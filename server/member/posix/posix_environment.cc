@@ -16,6 +16,7 @@
 #include "runtime/lifetime.h"
 #include "runtime/node/addresses.h"
 #include "runtime/node/node.h"
+#include "runtime/node/node_internals.h"
 #include "runtime/posix/file_calls.h"
 #include "runtime/posix/folders.h"
 #include "runtime/posix/posix_files.h"
@@ -86,8 +87,8 @@ class PosixNode final : public RunningNode {
  public:
   explicit PosixNode(std::unique_ptr<runtime::Node> node) : node_(std::move(node)) {}
 
-  runtime::Group& group() override { return node_->group(); }
-  runtime::Recorder* recorder() override { return node_->recorder(); }
+  runtime::Group& group() override { return runtime::NodeInternals::GroupOf(*node_); }
+  runtime::Recorder* recorder() override { return runtime::NodeInternals::RecorderOf(*node_); }
   std::vector<absl::Status> exposed_directories() const override { return node_->exposed_folders(); }
 
  private:
@@ -235,6 +236,7 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
     node_options.tls_policy = (*tls)->policy;
   }
   node_options.directory = Resolve(options.directory);
+  node_options.log = nullptr;
   node_options.stamps_directories = false;
   node_options.draws_incarnation = false;
   node_options.wrap_network = parts.wrap_network;
@@ -254,7 +256,7 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
   auto node = runtime::Node::Start(loop_, node_options, parts.machine, &parts.observer);
   if (!node.ok()) return node.status();
   recording_directory_ = recording;
-  is_recording_ = (*node)->recorder() != nullptr;
+  is_recording_ = runtime::NodeInternals::RecorderOf(**node) != nullptr;
   // No client has been served yet. A member with a salt may go on without the file, and then serves less.
   if (salted.has_value()) {
     const absl::Status status = runtime::ReplaceFile(loop_.calls(), recording, kSaltedName, *salted);

@@ -29,7 +29,7 @@ double SecondsSince(Clock::time_point start) { return std::chrono::duration<doub
 
 // Offers `rate` commands per second, with at most `window` in flight. Returns the successes per second.
 double Offer(NodeThread& node, double rate, uint64_t window) {
-  const runtime::SharedBytes command("key=" + std::string(252, 'v'));
+  const std::string command = "key=" + std::string(252, 'v');
   std::atomic<uint64_t> open = 0;
   std::atomic<uint64_t> succeeded = 0;
   const auto done = [&](const runtime::Answer& answer) {
@@ -76,6 +76,10 @@ void MeasureOverload(NodeThread& node, int times) {
 
 void Run() {
   runtime::NodeOptions options;
+  options.driver.machine_thread = false;
+  options.driver.apply_commands_max = 1024;
+  options.state_check_micros = 0;
+  options.log = nullptr;
   options.cluster = 1;
   Configuration founders;
   for (uint32_t number = 1; number <= kNodes; ++number) {

@@ -15,7 +15,7 @@ namespace checker = lockstep::linearizability;
 namespace kv = lockstep::kv;
 namespace runtime = lockstep::runtime;
 
-constexpr int64_t kTimeoutMicros = 5'000'000;
+constexpr std::chrono::seconds kTimeout(5);
 
 int main(int argc, char** argv) {
   if (argc != 2) return std::cerr << "usage: colours DIR\n", 2;
@@ -28,7 +28,7 @@ int main(int argc, char** argv) {
   const auto started = lockstep::NodeThread::Start(options, *store, nullptr);
   if (!started.ok()) return std::cerr << started.status() << "\n", 1;
   lockstep::NodeThread& node = **started;
-  while (!node.Propose(kv::Put("colour", "0"), kTimeoutMicros).status.ok()) {
+  while (!node.Propose(kv::Put("colour", "0"), kTimeout).status.ok()) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));  // There is no leader right after the start.
   }
 
@@ -46,9 +46,9 @@ int main(int argc, char** argv) {
     for (int64_t i = 1; i <= 100; ++i) {
       const int64_t colour = 2 * i + process;
       if (!invoke(process, checker::OperationKind::kWrite, colour)) return;
-      if (!node.Propose(kv::Put("colour", std::to_string(colour)), kTimeoutMicros).status.ok()) return;
+      if (!node.Propose(kv::Put("colour", std::to_string(colour)), kTimeout).status.ok()) return;
       if (!complete(process, colour) || !invoke(process, checker::OperationKind::kRead, 0)) return;
-      const auto answer = node.Read(kv::Get("colour"), runtime::ReadLevel::kLinearizable, kTimeoutMicros);
+      const auto answer = node.Read(kv::Get("colour"), runtime::ReadLevel::kLinearizable, kTimeout);
       const auto keys = kv::KeysOf(answer.reply);
       if (!keys.ok() || !complete(process, std::stoll(keys->found.at(0).value))) return;
     }

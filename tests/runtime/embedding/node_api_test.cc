@@ -28,7 +28,7 @@ namespace {
 
 using testing::HasSubstr;
 
-constexpr int64_t kTimeout = 30'000'000;
+constexpr std::chrono::seconds kTimeout(30);
 
 bool Eventually(const std::function<bool()>& condition) {
   for (int i = 0; i < 3000; ++i) {
@@ -183,16 +183,17 @@ TEST_F(NodeApiTest, TheNodeWorksWhileAHandlerIsBlocked) {
 
 TEST_F(NodeApiTest, EachCallHasItsOwnTimeout) {
   NodeThread& node = StartReady(1);
-  Client client({members_[1].client_address}, {.patience_micros = kTimeout});
+  Client client({members_[1].client_address}, {.default_timeout = kTimeout});
   ASSERT_TRUE(client.Propose("x").ok());
   std::unique_lock blocked(members_[1].counter->gate);
-  std::future<Answer> patient = node.ProposeAsync("wait", INT64_MAX);
+  std::future<Answer> patient = node.ProposeAsync("wait", std::chrono::microseconds::max());
   // Reads need not wait for the command until it is committed.
   ASSERT_TRUE(Eventually([this] { return members_[1].counter->has_reached_gate.load(); }));
-  EXPECT_EQ(node.ProposeAsync("x", 50'000).get().outcome, Outcome::kUnknown);
-  EXPECT_FALSE(node.ReadAsync("", ReadLevel::kLinearizable, 50'000).get().ok());
+  EXPECT_EQ(node.ProposeAsync("x", std::chrono::milliseconds(50)).get().outcome, Outcome::kUnknown);
+  EXPECT_FALSE(node.ReadAsync("", ReadLevel::kLinearizable, std::chrono::milliseconds(50)).get().ok());
   std::future<Answer> patient_client = client.ProposeAsync("x");
-  EXPECT_EQ(client.Read("", ReadLevel::kLinearizable, 50'000).why.code(), absl::StatusCode::kDeadlineExceeded);
+  EXPECT_EQ(client.Read("", ReadLevel::kLinearizable, std::chrono::milliseconds(50)).why.code(),
+            absl::StatusCode::kDeadlineExceeded);
   blocked.unlock();
   EXPECT_EQ(patient.get().reply, "2");
   EXPECT_TRUE(patient_client.get().ok());
@@ -213,7 +214,7 @@ TEST_F(NodeApiTest, ABadQueryFailsOnceAndAClientEndsItsSession) {
 
 TEST_F(NodeApiTest, AStaleReadMovesOnFromANodeThatIsNoMember) {
   ASSERT_EQ(StartReady(1).Propose("x", kTimeout).reply, "1");
-  EXPECT_THAT(std::string(Start(2).WaitUntilReady(50'000).message()), HasSubstr("not a member"));
+  EXPECT_THAT(std::string(Start(2).WaitUntilReady(std::chrono::milliseconds(50)).message()), HasSubstr("not a member"));
   for (int i = 0; i < 10; ++i) {
     Client client({members_[2].client_address, members_[1].client_address}, {});
     EXPECT_EQ(client.Read("", ReadLevel::kStale).reply, "1");

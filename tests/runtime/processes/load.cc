@@ -27,8 +27,8 @@ void Load::Propose() {
   command.resize(std::max<size_t>(command.size(), plan_.bytes), 'x');
   ++under_way_;
   const int64_t now = loop_.ReadMonotonic().micros;
-  const auto id = node_.Propose(runtime::SharedBytes(std::move(command)),
-                                [this, now](const runtime::Answer& answer) { Answered(now, answer); });
+  const auto id =
+      node_.Propose(std::move(command), [this, now](const runtime::Answer& answer) { Answered(now, answer); });
   LOCKSTEP_CHECK(id.ok());
 }
 

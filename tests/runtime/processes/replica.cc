@@ -36,6 +36,10 @@ class Replica final : public runtime::NodeObserver {
   int Run(int argc, char** argv) {
     if (argc < 7) return 2;
     runtime::NodeOptions options;
+    options.driver.machine_thread = false;
+    options.driver.apply_commands_max = 1024;
+    options.state_check_micros = 0;
+    options.log = nullptr;
     options.cluster = 42;
     options.id = {static_cast<uint32_t>(std::atoi(argv[0])), 0};
     options.directory = argv[1];
@@ -162,7 +166,7 @@ class Replica final : public runtime::NodeObserver {
   }
 
   void Propose(uint64_t id, std::string command) {
-    const auto asked = node_->Propose(runtime::SharedBytes(std::move(command)), [id](const Answer& answer) {
+    const auto asked = node_->Propose(std::move(command), [id](const Answer& answer) {
       if (!answer.status.ok()) return Say(id, Word(answer.status), std::string(answer.status.message()));
       const auto reply = runtime::DecodeSessionReply(answer.reply);
       // The session has ended: whether the command took effect before is not known.

@@ -14,15 +14,15 @@ SIMULATOR = ("sim/", "server/sim/", "server/zookeeper/sim/", "extras/groups/sim/
 # This table maps the name that the simulator gives to a structure to the header that defines it.
 HEADERS = {
     "Options": "core/options.h",
-    "DriverOptions": "runtime/driver/host.h",
-    "RequestLimits": "runtime/driver/requests.h",
+    "DriverOptions": "runtime/driver/driver_options.h",
+    "RequestLimits": "runtime/driver/driver_options.h",
     "GroupOptions": "runtime/group/group_options.h",
     "Settings": "server/member/settings.h",
     "zookeeper::Options": "server/zookeeper/options.h",
     "GroupSetOptions": "extras/groups/host/group_set_options.h",
-    "CatchUpOptions": "extras/groups/host/transport/multi_transport.h",
-    "PlacementOptions": "extras/groups/host/placement/placement.h",
-    "ObjectOptions": "extras/groups/objects/object_options.h",
+    "CatchUpOptions": "extras/groups/host/transport/catch_up_options.h",
+    "PlacementOptions": "extras/groups/host/group_set_options.h",
+    "ObjectOptions": "extras/groups/objects/object_replica.h",
 }
 
 # These patterns find the test case NAME in each language. In a script, it is a function or the label of an assertion.

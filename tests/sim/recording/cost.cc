@@ -63,7 +63,7 @@ class Load {
   void Propose() {
     ++open_;
     const std::string command = "key" + std::to_string(++sequence_ % 1000) + "=" + std::string(kCommandBytes, 'x');
-    const auto asked = leader_.Propose(runtime::SharedBytes(command), [this](const Answer& answer) {
+    const auto asked = leader_.Propose(command, [this](const Answer& answer) {
       if (answer.status.ok()) ++done_;
       if (!ending_) Propose();
       --open_;
@@ -84,6 +84,10 @@ Result Measure(const std::string& directory, uint64_t recording_bytes, int windo
   std::vector<std::unique_ptr<runtime::NodeThread>> nodes;
   for (uint32_t number = 1; number <= kNodes; ++number) {
     runtime::NodeOptions options;
+    options.driver.machine_thread = false;
+    options.driver.apply_commands_max = 1024;
+    options.state_check_micros = 0;
+    options.log = nullptr;
     options.cluster = 42;
     options.id = {number, 0};
     options.directory = directory + "/" + std::to_string(number);
