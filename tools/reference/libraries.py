@@ -36,8 +36,9 @@ LIBRARIES = {
     "client": Library(f"Any thread may make any call. {CALLBACKS}", REQUESTS),
     "disk": Library("Only the state machine's methods may use the tables while the node runs.", STATUS),
     "groups": Library(
-        f"Any thread may call a `MultiNode`. Only its event loop may call a `GroupSet`. {CALLBACKS}", REQUESTS,
+        f"Any thread may call a `MultiNode`. Only its event loop may call a `ReplicaMachine`. {CALLBACKS}", REQUESTS,
         """extras/groups/node/multi_node.h extras/groups/host/group_set_options.h
+        extras/groups/host/transport/catch_up_options.h runtime/posix/worker_pool_options.h
         extras/groups/host/replica_machine.h"""),
     "objects": Library(
         f"Any thread may call an `ObjectClient`. Only the node's event loop may call an `ObjectReplica`. {CALLBACKS}",
