@@ -55,7 +55,9 @@ def aliased(entry: str) -> Iterator[tuple[str, Declaration]]:
     for name in re.findall(r"^using (?:\w+ = )?([\w:]+);", text, re.MULTILINE):
         found = [(path, item) for path, item in reached
                  if f"{item.namespace}::{item.name.split('::')[-1]}" == f"lockstep::{name}"]
-        if not found:
+        # A program may name a class that the public headers only declare.
+        opaque = f"\nclass {name.split('::')[-1]};\n"
+        if not found and all(opaque not in (ROOT / path).read_text(encoding="utf-8") for path, _ in reached):
             sys.exit(f"{entry} imports {name}, but no declaration was found; extend tools/reference/declarations.py")
         yield from found
 
