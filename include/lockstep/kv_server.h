@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_KV_SERVER_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_KV_SERVER_H_
 
-static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
+static_assert(__cplusplus >= 202302L, "Lockstep needs C++23: compile with -std=c++23");
 
 #include "lockstep/kv_client.h"
 #include "server/embed/server.h"

@@ -5,7 +5,7 @@
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_SIM_DISK_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_SIM_DISK_H_
 
-static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
+static_assert(__cplusplus >= 202302L, "Lockstep needs C++23: compile with -std=c++23");
 
 #include "sim/rocks/disk_tables_options.h"
 

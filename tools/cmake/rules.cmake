@@ -51,8 +51,7 @@ function(lockstep_resolve name)
 endfunction()
 
 function(lockstep_configure target)
-  # The sources are C++23, but programs that use the public headers may be C++20.
-  target_compile_features(${target} PRIVATE cxx_std_23 INTERFACE cxx_std_20)
+  target_compile_features(${target} PUBLIC cxx_std_23)
   # Abseil 2022 uses uintptr_t without including its header, and includes <ciso646>, which has a #warning.
   target_compile_options(${target} PRIVATE "SHELL:-include cstdint" -Wno-cpp)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}" "${lockstep_generated_dir}")

@@ -28,10 +28,9 @@ check() {
 
 pkg_config() { PKG_CONFIG_PATH="$folder/installed/lib/pkgconfig" pkg-config "$@"; }
 
-# The public headers are compiled as C++20, because programs of earlier releases ask for that standard.
 headers_stand_alone() {
   printf '%s\0' "$folder"/installed/include/lockstep/*.h |
-    xargs -0 -n 1 -P "$(nproc)" g++ -std=c++20 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include"
+    xargs -0 -n 1 -P "$(nproc)" g++ -std=c++23 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include"
 }
 # Links every object file of each installed library, so that the link fails if its pkg-config file omits a
 # dependency.
@@ -56,14 +55,14 @@ with_cmake() {
 }
 with_pkg_config() {
   # shellcheck disable=SC2046
-  g++ -std=c++20 "$here/colours.cc" -o "$folder/colours" $(pkg_config --cflags --libs lockstep-kv lockstep-check)
+  g++ -std=c++23 "$here/colours.cc" -o "$folder/colours" $(pkg_config --cflags --libs lockstep-kv lockstep-check)
   "$folder/colours" "$folder/colours2"
 }
 readme_example_runs() {
   awk '/^```/ { on = $0 == "```cpp"; next } on' README.md >"$folder/readme.cc"
   cd "$folder"
   # shellcheck disable=SC2046
-  g++ -std=c++20 -Wall -Wextra -Werror readme.cc -o readme $(pkg_config --cflags --libs lockstep-kv_server) &&
+  g++ -std=c++23 -Wall -Wextra -Werror readme.cc -o readme $(pkg_config --cflags --libs lockstep-kv_server) &&
     [[ $(./readme) == red ]]
 }
 needs_no_rocksdb() { ! pkg_config --libs "$1" | grep rocksdb; }
