@@ -59,8 +59,8 @@ class Storage {
     return [] { return absl::OkStatus(); };
   }
 
-  // ---- Checkpoints. A checkpoint holds a persistent state as files (runtime/checkpoint.h). By default, checkpoints
-  // are not supported.
+  // ---- Checkpoints. A checkpoint holds a persistent state as files (runtime/snapshot_source.h). By default,
+  // checkpoints are not supported.
 
   // Returns the format of the checkpoint files, or an empty string if checkpoints are not supported.
   virtual std::string checkpoint_form() const { return {}; }

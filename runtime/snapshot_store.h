@@ -17,7 +17,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "core/state.h"
-#include "runtime/checkpoint.h"
 #include "runtime/files.h"
 #include "runtime/payload.h"
 #include "runtime/snapshot_source.h"

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "sim/draw.h"
+#include "sim/choices.h"
 
 namespace lockstep::sim {
 

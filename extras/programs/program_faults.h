@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "extras/programs/fault_script.h"
+#include "extras/programs/deployment.h"
 #include "extras/programs/program_host.h"
 
 namespace lockstep::sim::app {

@@ -12,7 +12,6 @@ static_assert(__cplusplus >= 202302L, "Lockstep needs C++23: compile with -std=c
 #include "runtime/machine/epoch.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/node/node_thread.h"
-#include "runtime/posix/open_files.h"
 #include "runtime/snapshot_source.h"
 
 namespace lockstep {

@@ -7,7 +7,7 @@
 //
 // The state of a machine that keeps it on disk is its own snapshot, once it is synced: the log is compacted for it, and
 // no image is written. Only when another node needs one, it is: of the state as it is then. Where all members keep
-// their states alike, the files are sent instead, as they are (checkpoint.h).
+// their states alike, the files are sent instead, as they are (snapshot_source.h).
 #ifndef LOCKSTEP_RUNTIME_DRIVER_SNAPSHOTTER_H_
 #define LOCKSTEP_RUNTIME_DRIVER_SNAPSHOTTER_H_
 

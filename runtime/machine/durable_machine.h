@@ -25,7 +25,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "core/log.h"
-#include "runtime/checkpoint.h"
 #include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
@@ -67,7 +66,7 @@ class DurableMachine {
   // the node.
   virtual absl::Status Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) = 0;
 
-  // ---- Checkpoints (checkpoint.h). By default a state machine neither produces nor accepts them.
+  // ---- Checkpoints (snapshot_source.h). By default a state machine neither produces nor accepts them.
 
   // Returns the name of the storage format, or an empty string if checkpoints are unsupported. It must never change.
   virtual std::string checkpoint_form() const { return {}; }

@@ -150,6 +150,11 @@ class Node final {
 // Errors: see group/backup.h.
 absl::Status RestoreBackup(const std::string& backup, const NodeOptions& options, StateMachine& machine);
 
+// Raises the process's soft limit on file descriptors to its hard limit, and returns the limit now in effect. The usual
+// soft limit of 1,024 protects programs that use select(2). A library cannot know whether the program does, so only a
+// program's main function should call this.
+uint64_t RaiseFileLimit();
+
 }  // namespace lockstep::runtime
 
 #endif  // LOCKSTEP_RUNTIME_NODE_NODE_H_

@@ -17,15 +17,6 @@ uint64_t FileLimit() {
 
 }  // namespace
 
-uint64_t RaiseFileLimit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {
-    limit.rlim_cur = limit.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &limit);
-  }
-  return FileLimit();
-}
-
 FileReserve ReserveOf(uint32_t reserved) {
   constexpr uint64_t kRoomy = 600;
   const uint64_t limit = FileLimit();

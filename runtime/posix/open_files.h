@@ -1,17 +1,11 @@
-// These functions manage the process's limit on file descriptors, and the share of it that is reserved for storage and
-// other essential uses.
-//
-// The usual soft limit of 1,024 protects programs that use select(2). Only a program's main function should call
-// RaiseFileLimit: a library cannot know whether the program uses select, so a node never calls it.
+// These functions manage the share of the process's limit on file descriptors that is reserved for storage and other
+// essential uses.
 #ifndef LOCKSTEP_RUNTIME_POSIX_OPEN_FILES_H_
 #define LOCKSTEP_RUNTIME_POSIX_OPEN_FILES_H_
 
 #include <cstdint>
 
 namespace lockstep::runtime {
-
-// Raises the soft limit to the hard limit. Returns the limit now in effect.
-uint64_t RaiseFileLimit();
 
 // FileReserve describes the file descriptors that incoming connections must not use: those numbered `begin` and
 // above. `limit` is the process's limit on open files. ReserveOf sets aside a quarter of it (at most 2,000) for the

@@ -56,9 +56,9 @@ struct DiskTablesOptions {
   std::vector<DiskTable> tables;
   // Fills the empty tables from a snapshot. It may call only Put.
   std::function<absl::Status(SnapshotSource&)> load;
-  // If this callback is set, the tables can also be restored from another node's checkpoint (runtime/checkpoint.h),
-  // which is much faster than from a snapshot. The callback then runs instead of `load`, and must discard whatever the
-  // state machine has cached from the tables.
+  // If this callback is set, the tables can also be restored from another node's checkpoint
+  // (runtime/snapshot_source.h), which is much faster than from a snapshot. The callback then runs instead of `load`,
+  // and must discard whatever the state machine has cached from the tables.
   std::function<void()> replaced;
   // This callback runs on an unrecoverable I/O error, and must not return. If it is null, the process prints the error
   // and terminates.

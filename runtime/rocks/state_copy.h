@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "runtime/checkpoint.h"
 #include "runtime/rocks/storage_environment.h"
+#include "runtime/snapshot_source.h"
 
 namespace rocksdb {
 class DB;

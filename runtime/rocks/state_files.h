@@ -23,8 +23,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "runtime/checkpoint.h"
 #include "runtime/rocks/storage_settings.h"
+#include "runtime/snapshot_source.h"
 
 namespace rocksdb {
 class Cache;
@@ -183,7 +183,7 @@ class StateFiles final {
   // Ingests external files into the column family. Requires: the files are in key order and do not overlap.
   absl::Status Ingest(size_t family, const std::vector<std::string>& paths);
 
-  // ---- Database checkpoints that are sent to or received from other nodes (runtime/checkpoint.h).
+  // ---- Database checkpoints that are sent to or received from other nodes (runtime/snapshot_source.h).
 
   // Returns the name of the checkpoint format. `rows` is the name of the format in which the caller encodes its rows.
   static std::string FormOf(const std::string& rows);

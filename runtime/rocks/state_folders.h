@@ -16,7 +16,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "runtime/checkpoint.h"
+#include "runtime/snapshot_source.h"
 
 namespace lockstep::runtime {
 

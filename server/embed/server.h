@@ -20,7 +20,6 @@
 #include "absl/status/statusor.h"
 #include "runtime/driver/driver_options.h"
 #include "server/embed/client.h"
-#include "server/member/restore_options.h"
 #include "server/member/settings.h"
 
 namespace lockstep::kv {

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/lockstepd/flags.h"
-#include "server/member/restore_options.h"
+#include "server/member/settings.h"
 
 namespace lockstep::server {
 

@@ -25,7 +25,7 @@ LIBRARIES = {
         "server/embed/client.h server/embed/future.h server/embed/handles.h server/kv/types.h"),
     "kv_server": Library(
         f"Any thread may call a server. {KV_CALLBACKS}", STATUS,
-        "server/embed/server.h server/member/restore_options.h"),
+        "server/embed/server.h server/member/settings.h"),
     "node": Library(
         "Any thread may call a `NodeThread`. Only the thread of its `EventLoop` may call a `Node`. Only the node may "
         f"call a running state machine. {CALLBACKS}", REQUESTS,
@@ -50,11 +50,10 @@ LIBRARIES = {
         "core/start.h core/step.h core/input.h core/effect.h core/options.h core/types.h core/configuration.h"),
     "check": Library("Use each history and builder from one thread at a time.", STATUS,
                      """spec/linearizability/check.h spec/linearizability/history.h spec/linearizability/value.h
-                     spec/linearizability/certificate.h spec/linearizability/own_history.h
-                     spec/linearizability/own_model.h"""),
+                     spec/linearizability/certificate.h spec/linearizability/own_history.h"""),
     "sim": Library("All code of one run executes on one thread. `Main` and `Fuzz` fork.", VIOLATIONS,
                    "sim/own/modelled_application.h"),
     "sim_disk": Library("Only the code of a simulated run may make these calls.", VIOLATIONS),
     "sim_kv": Library("Only the code of a simulated run may call a `Deployment`, a `Resource` or a `FaultScript`.",
-                      VIOLATIONS, "extras/programs/deployment.h extras/programs/fault_script.h"),
+                      VIOLATIONS, "extras/programs/deployment.h"),
 }

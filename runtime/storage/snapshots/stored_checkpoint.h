@@ -12,8 +12,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "runtime/checkpoint.h"
 #include "runtime/files.h"
+#include "runtime/snapshot_source.h"
 #include "runtime/storage/snapshots/checkpoint_image.h"
 
 namespace lockstep::runtime {

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "runtime/posix/file_calls.h"
 #include "server/member/restore/backup_file.h"
-#include "server/member/restore_options.h"
+#include "server/member/settings.h"
 
 namespace lockstep::server {
 

@@ -12,7 +12,6 @@
 #include "absl/status/status.h"
 #include "server/member/environment.h"
 #include "server/member/restore/backup_file.h"
-#include "server/member/restore_options.h"
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 

@@ -41,8 +41,9 @@ const std::vector<IncludeRule>& IncludeRules() {
       {"core/", {"core/"}, {"absl/"}, {}, false},
       {"kvsm/kvsm_benchmark", {"kvsm/", "core/check.h"}, {"absl/", "google/protobuf/"}, {}, true},  // memory in use
       {"kvsm/disk/",
-       {"kvsm/", "runtime/checkpoint.h", "runtime/rocks/state_files.h", "runtime/rocks/sorted_files.h",
-        "runtime/rocks/cached_only.h", "runtime/rocks/rocksdb_versions.h", "core/check.h"},
+       {"kvsm/", "runtime/snapshot_source.h", "runtime/rocks/state_files.h", "runtime/rocks/storage_settings.h",
+        "runtime/rocks/sorted_files.h", "runtime/rocks/cached_only.h", "runtime/rocks/rocksdb_versions.h",
+        "core/check.h"},
        {"absl/", "rocksdb/"},
        {},
        false},

@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "runtime/memory/memory_files.h"
-#include "server/member/restore_options.h"
 #include "server/member/settings.h"
 #include "server/sim/member/context.h"
 #include "server/telemetry/log_lines.h"
