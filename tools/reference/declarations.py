@@ -11,6 +11,9 @@ CLASS = re.compile(r"^ *(class|struct) (?:\[\[\w+\]\] )?(\w+)", re.MULTILINE)
 # This pattern matches what can precede the body of a function, but not a braced initializer.
 BEFORE_BODY = re.compile(r"(\)( const| noexcept| override| final| ?&&?)*( -> .*)?|\})$")
 OMITTED = re.compile(r"\s*(template <.*>\s*)?((friend )?(class|struct) \w+;|static_assert)|.*\binternal::", re.DOTALL)
+# No installed header defines these types, so a program cannot use a declaration that names one.
+INTERNAL = re.compile(r"\b(BulkBackup|DataDisk|DataStore|Group|MultiCaller|Network|ProgramLoop|SnapshotStore"
+                      r"|StorageEnvironment|SystemCalls)\b")
 NAME = re.compile(r"\b(?:using|concept|enum class|enum) ([\w:]+)|(\w+)(?:\(| =|\{)")
 
 
@@ -70,7 +73,7 @@ class Header:
                 if "internal" not in inner[1]:
                     name = f"{namespace}::{inner[1]}".lstrip(":")
                     yield from self._scope(self._next_line(opening), closing, name, True)
-            elif is_public and not OMITTED.match(head):
+            elif is_public and not OMITTED.match(head) and not INTERNAL.search(head):
                 yield Declaration(namespace, *self._reduce(start, opening, closing, end))
             start = end
 

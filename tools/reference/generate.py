@@ -128,7 +128,7 @@ def pages() -> dict[str, str]:
         paths = [entry, *library.headers.split(), *includes(entry)]
         sections = {path: declarations(path) for path in paths if path not in shown}
         shown.update(sections)
-        for path, item in aliased(entry):
+        for path, item in [*aliased(entry), *(pair for pair in reachable(entry) if pair[1].name in library.types)]:
             if path not in shown:
                 sections.setdefault(path, []).append(item)
         books[name] = sections

@@ -9,6 +9,8 @@ class Library:
     errors: str
     # A page has these headers, and those that the public header includes directly.
     headers: str = ""
+    # It also has these types from other headers.
+    types: tuple[str, ...] = ()
 
 
 CALLBACKS = "[Threads and callbacks](../api.md#threads-and-callbacks) says what your callbacks may call."
@@ -25,7 +27,7 @@ LIBRARIES = {
         "server/embed/client.h server/embed/future.h server/embed/handles.h server/kv/types.h"),
     "kv_server": Library(
         f"Any thread may call a server. {KV_CALLBACKS}", STATUS,
-        "server/embed/server.h server/member/settings.h"),
+        "server/embed/server.h", ("RestoreOptions",)),
     "node": Library(
         "Any thread may call a `NodeThread`. Only the thread of its `EventLoop` may call a `Node`. Only the node may "
         f"call a running state machine. {CALLBACKS}", REQUESTS,

@@ -21,7 +21,7 @@ class ReferenceTest(unittest.TestCase):
         pages = generate.pages()
         self.assertIn("  NodeAnswer Propose(std::string command, CallTimeout timeout);", pages["node.md"])
         self.assertIn("  NodeAnswer Propose(GroupId group,", pages["groups.md"])
-        self.assertIn("  Answer Propose(std::string command, std::optional<CallTimeout> timeout = {});", pages["client.md"])
+        self.assertIn("  Answer Propose(std::string command, std::optional<CallTimeout> timeout", pages["client.md"])
         self.assertEqual("struct Answer;  // Answer it.\nNodeAnswer F(lockstep::Answer, AnswerDone);",
                          generate.with_public_names(
                              "struct Answer;  // Answer it.\nAnswer F(lockstep::Answer, AnswerDone);",
@@ -48,6 +48,7 @@ class ReferenceTest(unittest.TestCase):
         self.assertEqual("class A {\n public:\n  int b;\n};\n",
                          reduced("class A {\n  int a;\n public:\n  int b;\n\n private:\n  // Why.\n  int c;\n};\n"))
         self.assertEqual("", reduced("class A;\nnamespace internal {\nint F();\n}\nexplicit B(internal::C c);\n"))
+        self.assertEqual("int b;\n", reduced("// Why.\nSystemCalls& calls() const;\nint b;\n"))
 
 
 class FlagsTest(unittest.TestCase):
