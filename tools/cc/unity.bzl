@@ -81,8 +81,8 @@ def other_files(pattern):
     named = {}
     for rule in native.existing_rules().values():
         for attribute in ["srcs", "hdrs", "textual_hdrs"]:
-            # A select() is not a sequence.
-            if type(rule.get(attribute)) in ["list", "tuple"]:
+            # A select() is not a sequence, and deciding_sources() names every file.
+            if type(rule.get(attribute)) in ["list", "tuple"] and rule["name"] != "sources":
                 named.update({label: None for label in rule[attribute]})
     exclude = [] if pattern.endswith("_test.cc") else ["**/*_test.cc", "**/*_benchmark.cc", "**/*_fuzzer.cc"]
     return [file for file in native.glob([pattern], exclude = exclude, allow_empty = True) if ":" + file not in named]

@@ -87,7 +87,8 @@ class BuildFiles:
             return sorted(matches(include) - matches(exclude))
 
         def other_files(pattern: str) -> list[str]:
-            named = {file for rule in package.values() for file in rule.values("srcs") + rule.values("hdrs")}
+            named = {file for rule in package.values() if rule.name != "sources"
+                     for file in rule.values("srcs") + rule.values("hdrs")}
             return [file for file in glob([pattern], ["**/*_test.cc", "**/*_benchmark.cc", "**/*_fuzzer.cc"])
                     if file not in named]
 
