@@ -19,7 +19,6 @@
 namespace lockstep::kv::internal {
 namespace {
 
-using RpcCode;
 using server::RpcCall;
 using server::RpcStatus;
 

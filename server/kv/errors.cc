@@ -8,7 +8,6 @@
 namespace lockstep::kv::internal {
 namespace {
 
-using RpcCode;
 using kvsm::Error;
 using server::RpcStatus;
 

@@ -208,4 +208,4 @@ int Main(const std::vector<std::string>& arguments) {
 }  // namespace
 }  // namespace lockstep::server
 
-int main(int argc, char** argv) { return lockstep::runtime::Main({argv + 1, argv + argc}); }
+int main(int argc, char** argv) { return lockstep::server::Main({argv + 1, argv + argc}); }

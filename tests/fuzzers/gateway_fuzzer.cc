@@ -37,7 +37,7 @@ class EchoWatch final : public server::RpcStream {
   EchoWatch(std::shared_ptr<RpcCall> call, int& served) : call_(std::move(call)), served_(served) {}
   void OnMessage(std::string_view message) override {
     etcdserverpb::WatchRequest request;
-    if (!request.ParseFromString(std::string(message))) return call_->Finish({runtime::RpcCode::kInternal, "bad"});
+    if (!request.ParseFromString(std::string(message))) return call_->Finish({RpcCode::kInternal, "bad"});
     ++served_;
     etcdserverpb::WatchResponse response;
     response.add_events()->mutable_kv()->set_key(request.create_request().key());

@@ -168,7 +168,7 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
     if (calling.empty()) return;
     // Other calls may wait for other clients, and any other error is the store's answer.
     if (absl::StartsWith(method, "/etcdserverpb.KV/") || absl::StartsWith(method, "/etcdserverpb.Lease/")) {
-      const bool is_lost = status.code == RpcCode::kUnavailable || status.code == runtime::RpcCode::kDeadlineExceeded;
+      const bool is_lost = status.code == RpcCode::kUnavailable || status.code == RpcCode::kDeadlineExceeded;
       CheckCall(world_, server, begun, method, is_lost ? status.text : "");
     }
     judge_.CheckResponseSize(method, status.text, calling.mapped().response.size());

@@ -5,8 +5,6 @@
 
 namespace lockstep::sim {
 
-using RpcCode;
-
 // ---- Under way.
 
 int64_t Connections::Delay() {

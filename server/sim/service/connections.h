@@ -43,7 +43,7 @@ struct Packet {
   Kind kind = Kind::kMessage;
   uint64_t call = 0;
   std::string text;
-  RpcCode code = runtime::RpcCode::kOk;
+  RpcCode code = RpcCode::kOk;
   bool wants_leader = false;  // kBegin.
   bool is_guest = false;      // kBegin.
   std::string token;          // kBegin. A call with a token shows no certificate.

@@ -19,7 +19,7 @@ struct Habits {
   bool changes_members = false;       // Clients do, and nobody else.
   uint64_t slice = 0;                 // Of long work, in one turn; 0: what servers have by themselves.
   bool has_users = false;             // Authentication is enabled, and some may see some keys only.
-  uint64_t threshold_divisor = 1;     // As in runtime::ServiceOptions.
+  uint64_t threshold_divisor = 1;     // As in server::ServiceOptions.
   uint64_t response_bytes_max = 0;    // 0 leaves the servers' default, which no run reaches.
   bool poisons_views = false;         // Servers that keep keys in memory use kvsm/memory/poisoning_engine.h.
   uint32_t old_version = 0;           // If not 0, server 1 supports only this cluster version until it restarts.

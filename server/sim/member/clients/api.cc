@@ -13,7 +13,6 @@
 namespace lockstep::sim::member {
 namespace {
 
-using RpcCode;
 using server::RpcStatus;
 
 constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", "/v3/auth/authenticate"};

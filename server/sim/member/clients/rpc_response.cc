@@ -10,7 +10,6 @@
 namespace lockstep::sim::member {
 namespace {
 
-using RpcCode;
 using server::RpcStatus;
 
 constexpr int kNormalClosure = 1000;
