@@ -60,7 +60,7 @@ class Move:
     def _from_top(self, text: str) -> str:
         def replace(match: re.Match[str]) -> str:
             parent, rest = match["parent"] or "", match["rest"]
-            # In `server/sim/member`, `server/sim/member` is only the end of another path.
+            # In `server/sim/member`, `sim/member` is only the end of another path.
             if parent[:-1] in self.names:
                 return match[0]
             # A top-level directory may be named by an ordinary word.

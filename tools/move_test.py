@@ -56,7 +56,7 @@ class MoveTest(unittest.TestCase):
     def test_leaves_other_paths_words_and_test_data(self):
         others = {"server/client/a.h": "", "testdata/old.txt": "client/a.h",
                   "notes.txt": "a client, client/server, server/client/a.h, client_test, http_client/a.h"}
-        files, _ = moved(others | {"client/a.h": "", "list.txt": "client/a.h //runtime/client:all"}, "client", "lib/client")
+        files, _ = moved(others | {"client/a.h": "", "list.txt": "client/a.h //client:all"}, "client", "lib/client")
         self.assertEqual(files, others | {"lib/client/a.h": "", "list.txt": "lib/client/a.h //lib/client:all"})
 
     def test_refuses_an_unknown_source_and_an_existing_target(self):
