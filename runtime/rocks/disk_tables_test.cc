@@ -7,7 +7,6 @@
 
 #include "runtime/snapshot_source.h"
 
-
 namespace lockstep::runtime {
 namespace {
 

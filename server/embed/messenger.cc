@@ -172,7 +172,7 @@ class Messenger::Shared : public std::enable_shared_from_this<Shared> {
 
   const uint64_t simulated_process_ = Simulator::Current() == nullptr ? 0 : Simulator::Current()->ProcessId();
   runtime::threading::Thread thread_;  // Only Start and Stop use this.
-  MessageHub* hub_ = nullptr;  // Only the loop's thread uses the hub.
+  MessageHub* hub_ = nullptr;          // Only the loop's thread uses the hub.
 
   std::mutex mutex_;  // The mutex guards the remaining fields.
   runtime::threading::Condition arrived_;

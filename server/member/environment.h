@@ -1,8 +1,8 @@
 // MemberEnvironment is everything that a member of the key-value store needs from the operating system.
 //
 // The code in this directory makes no system call of its own. posix/posix_environment.h implements the interface with
-// Linux and OpenSSL, and server/sim/member implements it with simulated disks, networks and time. All methods and callbacks
-// run on the scheduler's thread. An environment outlives everything that it returns.
+// Linux and OpenSSL, and server/sim/member implements it with simulated disks, networks and time. All methods and
+// callbacks run on the scheduler's thread. An environment outlives everything that it returns.
 #ifndef LOCKSTEP_SERVER_MEMBER_ENVIRONMENT_H_
 #define LOCKSTEP_SERVER_MEMBER_ENVIRONMENT_H_
 

@@ -7,9 +7,9 @@
 // original.
 // 4. Daemon runs the Raft node and serves clients.
 //
-// No other code assembles a member: lockstepd runs this class on a PosixEnvironment, and server/sim/member on a simulated one.
-// It never blocks to wait for other members, so several servers can share one scheduler. Destroying it is safe at any
-// step.
+// No other code assembles a member: lockstepd runs this class on a PosixEnvironment, and server/sim/member on a
+// simulated one. It never blocks to wait for other members, so several servers can share one scheduler. Destroying it
+// is safe at any step.
 #ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_SERVER_H_
 #define LOCKSTEP_SERVER_MEMBER_MEMBER_SERVER_H_
 

@@ -39,8 +39,8 @@ class EventTally {
  private:
   using Counts = std::map<std::tuple<std::string, uint32_t, uint32_t>, uint64_t>;
 
-  // The calls of server/zookeeper/sim/connection.cc and server/sim/member/clients/careless_clients.cc are log lines. ZooKeeper's
-  // requests with a negative xid, such as pings, only maintain a session.
+  // The calls of server/zookeeper/sim/connection.cc and server/sim/member/clients/careless_clients.cc are log lines.
+  // ZooKeeper's requests with a negative xid, such as pings, only maintain a session.
   void TakeLoggedCall(const std::string& line) {
     if (line.starts_with("a client calls ")) ++operations_[{line.substr(0, line.find(" {")), 0, 0}];
     const size_t xid = line.starts_with("zk client ") ? line.find(" sends xid ") : std::string::npos;

@@ -67,7 +67,7 @@ class ServiceCall final : public RpcControl {
   const std::shared_ptr<RpcCall> call_;
   const size_t short_bytes_max_;
   std::shared_ptr<runtime::MemoryCharge> parsed_;  // This is the reservation for a unary request (parsed_request.h).
-  bool may_postpone_ = false;             // The unary method is running, and has not postponed the call.
+  bool may_postpone_ = false;                      // The unary method is running, and has not postponed the call.
 };
 
 // These are the counterparts of RpcUnary and RpcBegin.

@@ -1,5 +1,6 @@
 // This file runs scenarios whose servers keep their state in RocksDB on their simulated disks. Simulations of the
-// key-value service (server/sim/service) use kvsm/disk for that, and simulations of whole nodes (sim/full) use DiskTables.
+// key-value service (server/sim/service) use kvsm/disk for that, and simulations of whole nodes (sim/full) use
+// DiskTables.
 //
 // This header is separate from run.h, so that only the programs that need RocksDB link it.
 #ifndef LOCKSTEP_SERVER_SIM_SERVICE_DISK_RUNNER_H_

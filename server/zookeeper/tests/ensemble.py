@@ -131,7 +131,8 @@ class Ensemble(Cluster):
         directory = self.directory / "tls"
         script = 'source "$0"; make_authority "$1"; make_certificate "$1" server "IP:$2"; for name in ann bob; do ' \
                  'make_certificate "$1" "$name"; done'
-        subprocess.run(["bash", "-ec", script, TESTS / "server/etcdctl/certificates.sh", directory, self.host], check=True)
+        subprocess.run(["bash", "-ec", script, TESTS / "server/etcdctl/certificates.sh", directory, self.host],
+                       check=True)
         for member in self.members:
             member.flags.update({
                 "zookeeper-secure-client-port": str(self.next_port()), "cert-file": f"{directory}/server.pem",

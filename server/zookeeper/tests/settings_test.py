@@ -32,7 +32,8 @@ def certificates(tmp_path_factory):
     directory = tmp_path_factory.mktemp("tls")
     script = 'source "$0"; make_authority .; make_certificate . server; make_certificate . ann; make_authority other;' \
              'make_certificate other bob; cat server.pem server.key >store.pem; cat ca.pem other/bob.pem >pinned.pem'
-    subprocess.run(["bash", "-ec", script, ensemble.TESTS / "server/etcdctl/certificates.sh"], cwd=directory, check=True)
+    subprocess.run(["bash", "-ec", script, ensemble.TESTS / "server/etcdctl/certificates.sh"], cwd=directory,
+                   check=True)
     return directory
 
 

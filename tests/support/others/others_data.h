@@ -14,7 +14,8 @@ inline std::string FolderOf(const std::string& set) { return "../others_data/" +
 inline bool IsHere(const std::string& set) { return std::filesystem::exists(FolderOf(set)); }
 
 // A test prints this message when it is skipped because its data set is missing.
-inline constexpr char kNotHere[] = "a third-party test input is missing; tests/support/others/README.md says how to obtain it";
+inline constexpr char kNotHere[] =
+    "a third-party test input is missing; tests/support/others/README.md says how to obtain it";
 
 }  // namespace lockstep::others
 

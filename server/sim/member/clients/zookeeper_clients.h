@@ -1,5 +1,5 @@
-// ZooKeeperClients connects the clients and checks of server/zookeeper/sim to the members of a run. It does nothing in a run
-// whose members have no ZooKeeper port.
+// ZooKeeperClients connects the clients and checks of server/zookeeper/sim to the members of a run. It does nothing in
+// a run whose members have no ZooKeeper port.
 #ifndef LOCKSTEP_SERVER_SIM_MEMBER_CLIENTS_ZOOKEEPER_CLIENTS_H_
 #define LOCKSTEP_SERVER_SIM_MEMBER_CLIENTS_ZOOKEEPER_CLIENTS_H_
 

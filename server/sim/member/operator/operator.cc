@@ -329,7 +329,8 @@ void Operator::Restore() {
 }
 
 void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
-  // Each member imports the files of a different ZooKeeper server. server/zookeeper/sim/ledger.h checks the imported znodes.
+  // Each member imports the files of a different ZooKeeper server. server/zookeeper/sim/ledger.h checks the imported
+  // znodes.
   ZooKeeperImport source = DrawZooKeeperImport(world_.choices, servers.size());
   const int64_t bump = world_.choices.Below(4) == 3 ? 1000 : 0;
   const bool lacks_writes = source.servers.front().lacks_writes;
