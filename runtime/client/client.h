@@ -99,6 +99,10 @@ class Client final {
   friend class ObjectClient;
   class Impl;
 
+  // A timeout of 0 would convert to a null callback.
+  void Propose(std::string command, int timeout) = delete;
+  void Read(std::string query, ReadLevel level, int timeout) = delete;
+
   // Runs the program's `callback` after the current task of the client's thread, on which it must be called.
   void Defer(std::function<void()> callback);
 
@@ -125,6 +129,10 @@ class GroupClient final {
  private:
   friend class Client;
   GroupClient(Client::Impl& client, uint64_t group) : client_(&client), group_(group) {}
+
+  // A timeout of 0 would convert to a null callback.
+  void Propose(std::string command, int timeout) const = delete;
+  void Read(std::string query, ReadLevel level, int timeout) const = delete;
 
   Client::Impl* client_;
   uint64_t group_;

@@ -218,6 +218,10 @@ class MultiNode final {
   absl::Status Run(const std::function<void(GroupSet&)>& work);
 
  private:
+  // A timeout of 0 would convert to a null callback.
+  void Propose(GroupId group, std::string command, int timeout) = delete;
+  void Read(GroupId group, std::string query, ReadLevel level, int timeout) = delete;
+
   class Impl;
 
   explicit MultiNode(std::shared_ptr<Impl> impl);
