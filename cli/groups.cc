@@ -9,6 +9,7 @@
 #include "cli/arguments.h"
 #include "cli/group_reports.h"
 #include "cli/verbs.h"
+#include "core/check.h"
 #include "extras/groups/client/group_admin.h"
 #include "extras/groups/objects/object_backup.h"
 #include "runtime/posix/posix_files.h"
@@ -174,6 +175,7 @@ absl::Status ChangeGroup(const GroupAdmin& admin, const std::string& command, co
                         given.is_stale ? ReadLevel::kStale : ReadLevel::kLinearizable);
   if (command == "restore")
     return admin.Restore(group, given.kind, given.name, given.source != 0 ? given.source : group, given.process);
+  LOCKSTEP_CHECK(command == "add");
   for (const uint32_t process : given.processes) {
     if (absl::Status status = admin.Add(group, process); !status.ok()) return status;
   }
