@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "base/shell_word.h"
 #include "cli/check/command.h"
 
 namespace lockstep::cli {
@@ -225,7 +226,7 @@ TEST(MapTest, ListsByClientAndCountersInQuotesAreReadAsTheirErrorsAdvise) {
   for (const auto& [text, option] : cases) {
     for (const auto& [read, status] : {std::pair("5", 0), std::pair("4", 1)}) {
       const std::string file = absl::StrReplaceAll(text, {{"@", read}});
-      EXPECT_THAT(CheckTexts({file}).text, HasSubstr(option.substr(option.find('=') + 1)));
+      EXPECT_THAT(CheckTexts({file}).text, HasSubstr(ShellWord(option.substr(option.find('=') + 1))));
       EXPECT_EQ(StatusOf({file}, {option}), status) << file;
     }
   }
