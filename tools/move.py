@@ -34,7 +34,7 @@ class Move:
 
     @functools.cached_property
     def names(self) -> set[str]:
-        return set(map(posixpath.basename, self.paths)) - {""}
+        return {posixpath.basename(path) for path in self.paths} - {""}
 
     def of(self, path: str) -> str:
         """Returns where `path` is after the move."""
@@ -112,7 +112,7 @@ def read_source(path: str) -> str | None:
 
 def main(old: str, new: str) -> None:
     files = subprocess.check_output(["git", "ls-files", "-z"], text=True).split("\0")[:-1]
-    directories = set(map(posixpath.dirname, files))
+    directories = {posixpath.dirname(file) for file in files}
     paths = frozenset(files) | directories | {str(top) for name in directories for top in pathlib.Path(name).parents}
     if old not in paths:
         sys.exit(f"move: git does not track {old}; name a path from the top of the repository, and run this there")
@@ -135,4 +135,4 @@ def main(old: str, new: str) -> None:
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    main(*map(posixpath.normpath, sys.argv[1:]))
+    main(posixpath.normpath(sys.argv[1]), posixpath.normpath(sys.argv[2]))
