@@ -54,10 +54,11 @@ TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {
   for (size_t i = 0; i < kNodeGoalNames.size(); ++i) EXPECT_GT(all.service[i], 0u) << kNodeGoalNames[i];
 }
 
-// Runs 24 seeds in which leaders are suspended, and returns the properties that they violate.
+// Runs 96 seeds in which leaders are suspended, and returns the first property that each violates. An election within a
+// lease comes first in about one run of 40.
 std::string ViolationsOfSuspends(int64_t lease_micros, bool suspends_lease_holders) {
   std::string violated;
-  for (uint64_t seed = 1; seed <= 24; ++seed) {
+  for (uint64_t seed = 1; seed <= 96; ++seed) {
     Scenario scenario;
     scenario.seed = seed;
     scenario.stack = Stack::kFull;
