@@ -235,7 +235,7 @@ void EventLoop::Impl::ChangeWatch(int fd, uint32_t events) {
 void EventLoop::Impl::Tell(int fd, const std::shared_ptr<Watched>& watched) {
   if (simulated_ != nullptr) {
     return Simulator::Current()
-        ->RefuseFeature("EventLoop::Impl::Watch", "Wait in a thread of your own, and call Post from there.")
+        ->RefuseFeature("EventLoop::Watch", "Wait in a thread of your own, and call Post from there.")
         .IgnoreError();
   }
   epoll_event event{};
