@@ -5,7 +5,9 @@
 #include "base/crc32c.h"
 
 int main() {
-  namespace runtime = lockstep::runtime;
+  using lockstep::Crc32c;
+  using lockstep::ExtendCrc32c;
+  using lockstep::ExtendCrc32cPortable;
   std::string bytes;
   for (int i = 0; i < 300; ++i) bytes += static_cast<char>(i * i / 7);
   for (size_t offset = 0; offset < 9; ++offset) {
