@@ -386,6 +386,17 @@ TEST_F(DurableTest, AFullDiskMakesTheStateWait) {
   ASSERT_TRUE(cluster->AwaitAllApplied());
 }
 
+// Its log has room, so it would go on committing entries, and answer none of them.
+TEST_F(DurableTest, ALeaderThatCannotSaveItsStateHandsOver) {
+  may_stall_ = true;
+  Make(3);
+  const uint32_t leader = Put(1);
+  static_cast<StallingMachine&>(cluster->state_machine(leader)).stall = StallingMachine::Stall::kYes;
+  ASSERT_TRUE(cluster->driver(leader).Propose(SharedBytes("a=1"), [](const Answer&) {}).ok());
+  cluster->clock().Advance(10'000'000);
+  EXPECT_NE(Put(1, "w"), leader);
+}
+
 TEST_F(DurableTest, AFullDiskMakesTheStateOfASnapshotWait) {
   full_ = 3;
   Make(3);

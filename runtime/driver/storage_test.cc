@@ -228,6 +228,22 @@ TEST_F(StorageTest, ALeaderWhoseDiskStandsStillHandsOver) {
   Put(next, "b=1");
 }
 
+// The follower that lags is no slower than the leader. It only waits for entries that the leader must read first.
+TEST_F(StorageTest, ALeaderThatCannotReadItsLogHandsOver) {
+  cluster = std::make_unique<MemoryCluster>(3);
+  cluster->options.payload_cache_bytes = 1;
+  cluster->StartAll();
+  const uint32_t leader = cluster->AwaitLeader();
+  cluster->cut_off = {Other(leader)};
+  for (int i = 0; i < 5; ++i) Put(leader, "a=" + std::to_string(i));
+  cluster->disk(leader).delay = 60'000'000;
+  ASSERT_TRUE(cluster->driver(leader).Propose(SharedBytes("a=last"), [](const Answer&) {}).ok());
+  cluster->cut_off = {};
+  cluster->clock().Advance(5'000'000);
+  ASSERT_NE(cluster->AwaitLeader(), leader);
+  Put(cluster->AwaitLeader(), "b=1");
+}
+
 // ---- A failing sync ------------------------------------------------------------------------------------
 
 TEST_F(StorageTest, AFailingSyncIsTreatedAsAFullDiskIs) {

@@ -68,6 +68,15 @@ TEST_F(ReplicaDivergenceTest, AComparisonThatIsRefusedLeavesNoRequestOfThePrevio
   EXPECT_EQ(At(3).status().requests, 0U);
 }
 
+TEST_F(ReplicaDivergenceTest, AComparisonAtAnIndexThatIsNeverCommittedEnds) {
+  options_.state_check_micros = 0;
+  Bootstrap();
+  links_.isolated = {"1"};
+  ASSERT_TRUE(At(1).Propose(SharedBytes("k=lost"), [](const Answer&) {}).ok());
+  clock_.Advance(kSecond / 100);
+  EXPECT_THAT(std::string(Compare(1).message()), HasSubstr("has not reached the index of the comparison"));
+}
+
 TEST_F(ReplicaDivergenceTest, TheVersionRisesOnlyWhenAllMembersSupportIt) {
   setup_ = {.has_sessions = true, .version = 1};
   Bootstrap();

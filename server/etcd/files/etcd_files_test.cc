@@ -291,6 +291,25 @@ TEST(EtcdFilesTest, TheLogYieldsTheEntriesAfterAnIndex) {
   EXPECT_EQ(EtcdLog::FirstIndexOf("0.tmp"), std::nullopt);
 }
 
+TEST(EtcdFilesTest, OverwrittenEntriesAreNoGapButAnEmptiedFileIsOne) {
+  uint32_t crc = 0;
+  std::string first = Record(4, "", crc);
+  for (uint64_t index = 1; index <= 6; ++index) first += EntryRecord(index, "a", crc);
+  std::string second = Record(4, "", crc);
+  second += EntryRecord(3, "b", crc, 3);
+  const std::vector<std::string> names = {"0000000000000000-0000000000000000.wal",
+                                          "0000000000000001-0000000000000007.wal"};
+  EtcdLog whole(2);
+  ASSERT_TRUE(whole.Take(names[0], first, false).ok());
+  ASSERT_TRUE(whole.Take(names[1], second, true).ok());
+  EXPECT_EQ(whole.CheckEnd("wal", names), absl::OkStatus());
+
+  EtcdLog emptied(2);
+  ASSERT_TRUE(emptied.Take(names[0], "", false).ok());
+  ASSERT_TRUE(emptied.Take(names[1], second, true).ok());
+  EXPECT_TRUE(std::string(emptied.CheckEnd("wal", names).message()).starts_with("wal: the entries end at 3, but"));
+}
+
 TEST(EtcdFilesTest, DamageBeforeLaterRecordsIsNoTornWrite) {
   uint32_t crc = 0;
   const std::string before = Record(4, "", crc);

@@ -93,6 +93,19 @@ absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool i
   return absl::OkStatus();
 }
 
+absl::Status EtcdLog::CheckEnd(const std::string& directory, const std::vector<std::string>& names) const {
+  uint64_t before_last_file = 0;
+  for (const std::string& name : names) {
+    before_last_file = std::max(before_last_file, std::max<uint64_t>(1, FirstIndexOf(name).value_or(1)) - 1);
+  }
+  const uint64_t end = std::min(after_ + entries_.size(), std::max(highest_index_, before_last_file));
+  // The commit index is at least the database's index. Entries that were read and then overwritten are not missing.
+  const uint64_t known = std::max(commit_index_, highest_index_ < before_last_file ? before_last_file : 0);
+  if (known <= end) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(directory, ": the entries end at ", end, ", but the member had those up to ",
+                                          known, ". Put the missing files back, or import another member"));
+}
+
 absl::Status EtcdLog::TakeRecord(const runtime::proto::EtcdLogRecord& record) {
   if (record.type() == kEntryType) return TakeEntry(record);
   if (record.type() == kSnapshotType) return TakeSnapshot(record);

@@ -38,8 +38,8 @@ class EtcdLog {
   const std::vector<runtime::proto::EtcdEntry>& entries() const { return entries_; }
   // Returns the highest commit index that the files read so far record.
   uint64_t commit_index() const { return commit_index_; }
-  // Returns the highest index of any entry or snapshot in those files.
-  uint64_t highest_index() const { return highest_index_; }
+  // Returns DataLoss if the WAL lacks its end. Call it after the last file, with all names in the WAL's `directory`.
+  absl::Status CheckEnd(const std::string& directory, const std::vector<std::string>& names) const;
 
  private:
   absl::Status TakeRecord(const runtime::proto::EtcdLogRecord& record);
@@ -48,7 +48,7 @@ class EtcdLog {
 
   const uint64_t after_;
   uint64_t commit_index_ = after_;
-  uint64_t highest_index_ = 0;
+  uint64_t highest_index_ = 0;  // No entry or snapshot in the files read so far has a higher index.
   std::vector<runtime::proto::EtcdEntry> entries_;
   uint32_t crc_ = 0;
 };

@@ -30,21 +30,6 @@ class ReplayedImage final : public ForeignImage {
   const std::unique_ptr<runtime::SnapshotSource> image_;
 };
 
-// Returns DataLoss if the WAL lacks its end. The database and the entries of `wal` reach up to `last_index`.
-absl::Status CheckNoneMissing(const EtcdReplay& replay, const EtcdLog& wal, uint64_t last_index) {
-  uint64_t before_last_file = 0;
-  for (const std::string& name : replay.file_names) {
-    before_last_file = std::max(before_last_file, std::max<uint64_t>(1, EtcdLog::FirstIndexOf(name).value_or(1)) - 1);
-  }
-  const uint64_t end = std::min(last_index, std::max(wal.highest_index(), before_last_file));
-  // The commit index is at least the database's index. Entries that were read and then overwritten are not missing.
-  const uint64_t known = std::max(wal.commit_index(), wal.highest_index() < before_last_file ? before_last_file : 0);
-  if (known <= end) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(replay.wal_directory, ": the entries end at ", end,
-                                          ", but the member had those up to ", known,
-                                          ". Put the missing files back, or import another member"));
-}
-
 // Returns the names of the WAL files that may have entries after `index`, in order.
 absl::StatusOr<std::vector<std::string>> WalFiles(const EtcdReplay& replay, uint64_t index) {
   std::vector<std::string> names = replay.file_names;
@@ -101,7 +86,7 @@ absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> ReplayEtcdWal(EtcdState
   const auto wal = ReadWal(replay, database.log_index());
   if (!wal.ok()) return wal.status();
   const uint64_t last_index = database.log_index() + wal->entries().size();
-  if (absl::Status status = CheckNoneMissing(replay, *wal, last_index); !status.ok()) return status;
+  if (absl::Status status = wal->CheckEnd(replay.wal_directory, replay.file_names); !status.ok()) return status;
 
   KvMachine machine(replay.scratch);
   if (absl::Status status = machine.Restore(database); !status.ok()) return status;
