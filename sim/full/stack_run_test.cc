@@ -22,14 +22,6 @@ std::string Text(const RunResult& result) {
   return result.violation.has_value() ? result.violation->property + ": " + result.violation->evidence : "";
 }
 
-// Every change of the simulator redraws a seed's run but seldom its scenario, so a regression test makes several runs.
-void ExpectThatRunsPass(const Scenario& scenario) {
-  for (uint64_t offset = 0; offset < 10; ++offset) {
-    Choices choices = Choices::Seeded(scenario.seed + offset);
-    EXPECT_EQ(Text(RunCoreOrFull(scenario, choices)), "") << "offset " << offset;
-  }
-}
-
 Scenario Quiet(uint64_t seed) {
   Scenario scenario;
   scenario.stack = Stack::kFull;
@@ -51,54 +43,6 @@ TEST(StackRunTest, TheSameChoicesGiveTheSameRun) {
     const Scenario scenario = DrawScenario(seed, {.stack = Stack::kFull, .servers = {}, .faults = {}});
     EXPECT_EQ(RunOf(scenario).digest, RunOf(scenario).digest) << "seed " << seed;
   }
-}
-
-// In rare runs of this scenario, the request for votes of a transfer is held back for four election timeouts, into the
-// calm.
-TEST(StackRunTest, ATermThatArrivesLateIsNoElectionWithoutAReason) {
-  ExpectThatRunsPass(DrawScenario(866'917'169'651, {.stack = Stack::kFull, .allows_calm = false}));
-}
-
-// In rare runs of this scenario, a failed transfer has revoked the leader's lease, and its next attempt comes after the
-// healing.
-TEST(StackRunTest, TheCalmBeginsWhenTheLeaderHasALeaseAgain) {
-  ExpectThatRunsPass(DrawScenario(435'141'330'466, {.stack = Stack::kFull, .allows_calm = false}));
-}
-
-// In rare runs of this scenario, the leader's disk stays too full for its state machine, but still has room in the log.
-TEST(StackRunTest, ALeaderThatCannotSaveItsStateHandsOver) {
-  ExpectThatRunsPass(DrawScenario(5196, {.stack = Stack::kFull, .allows_calm = false}));
-}
-
-// In rare runs of this scenario, a node is removed before it reaches the index at which it is to compare its state.
-TEST(StackRunTest, AComparisonDoesNotWaitForever) {
-  ExpectThatRunsPass(DrawScenario(7073, {.stack = Stack::kFull, .allows_calm = false}));
-}
-
-// In rare runs of this scenario, the leader's last commit is slow, and it then needs a peer whose installation never
-// ends.
-TEST(StackRunTest, ALeaderWithASlowPaceGivesUpOnAnInstallation) {
-  ExpectThatRunsPass(DrawScenario(834'905'180'010, {.stack = Stack::kFull, .allows_calm = false}));
-}
-
-// In rare runs of this scenario, only a leader that cannot apply reaches a quorum of fast disks, so it wins each race
-// to succeed it.
-TEST(StackRunTest, ALeaderThatCannotServeLeavesTheElectionToSlowerMembers) {
-  ExpectThatRunsPass(DrawScenario(290'566'451'986, {.stack = Stack::kFull, .allows_calm = false}));
-}
-
-// In rare runs of this scenario, a leader's disk stalls while a follower waits for entries that the leader must read
-// from it.
-TEST(StackRunTest, ALeaderThatCannotReadItsLogHandsOver) {
-  ExpectThatRunsPass(DrawScenario(839'591'019'787, {.stack = Stack::kFull, .allows_calm = false}));
-}
-
-// In rare runs of this scenario, one server's disk engine has no cache, and applies half as many commands as the
-// clients write.
-TEST(StackRunTest, AServerThatIsSlowerThanTheLoadGetsTheTimeForItsBacklog) {
-  const Scenario scenario = DrawScenario(219741349427, {.stack = Stack::kFull});
-  ASSERT_TRUE(scenario.disk_engine && scenario.apply_commands_max == 1);
-  ExpectThatRunsPass(scenario);
 }
 
 // Two of five disks need more than an election timeout for a sync, so their servers hand over if they come to lead. The

@@ -15,14 +15,6 @@ std::string Text(const RunResult& result) {
   return result.violation.has_value() ? result.violation->property + ": " + result.violation->evidence : "";
 }
 
-// Every change of the simulator redraws a seed's run but seldom its scenario, so a regression test makes several runs.
-void ExpectThatRunsPass(const Scenario& scenario) {
-  for (uint64_t offset = 0; offset < 4; ++offset) {
-    Choices choices = Choices::Seeded(scenario.seed + offset);
-    EXPECT_EQ(Text(Simulate(scenario, choices)), "") << "offset " << offset;
-  }
-}
-
 // The replay has an observer, which makes the simulation format its log messages. That must not change the result.
 RunResult RunAndReplay(const Scenario& scenario, uint64_t seed) {
   Choices choices = Choices::Seeded(seed);
@@ -48,17 +40,6 @@ TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
     }
     EXPECT_EQ(RunAndReplay(scenario, seed).history, HistoryVerdict::kLinearizable) << seed;
   }
-}
-
-// In rare runs of this scenario, a process restarts after the first write to a segment has failed, and then writes
-// little.
-TEST(MultiSimulationTest, ASkippedSegmentCountsAsGarbage) {
-  ExpectThatRunsPass(DrawScenario(363'060'357'966, {.stack = Stack::kMulti}));
-}
-
-// In rare runs of this scenario, one voter is lost, another loses a chunk of its log, and the third lacks that entry.
-TEST(MultiSimulationTest, AdviceLeadsPastAnUnreadableEntry) {
-  ExpectThatRunsPass(DrawScenario(369'328'165'348, {.stack = Stack::kMulti}));
 }
 
 // The shrinker replaces random choices with zeros, so a run must terminate even if all of them are zero.

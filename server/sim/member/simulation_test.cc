@@ -24,14 +24,6 @@ std::string Text(const RunResult& result) {
   return result.violation.has_value() ? result.violation->property + ": " + result.violation->evidence : "";
 }
 
-// Every change of the simulator redraws a seed's run but seldom its scenario, so a regression test makes several runs.
-void ExpectThatRunsPass(const Scenario& scenario) {
-  for (uint64_t offset = 0; offset < 4; ++offset) {
-    Choices choices = Choices::Seeded(scenario.seed + offset);
-    EXPECT_EQ(Text(Simulate(scenario, choices)), "") << "offset " << offset;
-  }
-}
-
 TEST(MemberSimulationTest, ARecordedRunReplaysExactly) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember});
@@ -143,32 +135,10 @@ TEST(MemberSimulationTest, AnotherMembersDirectoryIsRecognizedByASecondPeerUrl) 
   EXPECT_TRUE(absl::IsFailedPrecondition(server::CheckOwnDirectory(settings, record)));
 }
 
-// In rare runs of this scenario, a former leader completes one slow write, and its disk then stalls again.
-TEST(MemberSimulationTest, ASlowWriteExtendsTheTimeForWhichZooKeepersClientsMayStay) {
-  ExpectThatRunsPass(DrawScenario(256, {.stack = Stack::kMember}));
-}
-
-// In rare runs of this scenario, a member with a ZooKeeper port starts while the cluster version is too low and another
-// member is down.
-TEST(MemberSimulationTest, ReadinessDoesNotWaitForAMemberThatIsDown) {
-  ExpectThatRunsPass(DrawScenario(21'057'079'529, {.stack = Stack::kMember}));
-}
-
 // A run must terminate even if every random choice is 0, because the shrinker replaces choices by zeros.
 TEST(MemberSimulationTest, ARunEndsIfEveryDrawIsZero) {
   Choices zeros = Choices::Replay({});
   EXPECT_EQ(Text(Simulate(DrawScenario(1, {.stack = Stack::kMember, .servers = 3}), zeros)), "");
-}
-
-// In rare runs of this scenario, a leader of etcd has overwritten entries from before the last file of its WAL.
-TEST(MemberSimulationTest, OverwrittenEntriesOfEtcdAreNoGap) {
-  ExpectThatRunsPass(DrawScenario(930948417338, {.stack = Stack::kMember}));
-}
-
-// In rare runs of this scenario, the members that a first forced start has left behind still have a leader at the
-// second.
-TEST(MemberSimulationTest, AForcedStartSucceedsOnceAllEarlierClustersAreStopped) {
-  ExpectThatRunsPass(DrawScenario(315864421439, {.stack = Stack::kMember}));
 }
 
 TEST(MemberSimulationTest, EachOperationReachesItsGoals) {

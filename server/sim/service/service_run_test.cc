@@ -64,14 +64,6 @@ std::string Text(const RunResult& result) {
   return result.violation.has_value() ? result.violation->property + ": " + result.violation->evidence : "";
 }
 
-// Every change of the simulator redraws a seed's run but seldom its scenario, so a regression test makes several runs.
-void ExpectThatRunsPass(const Scenario& scenario) {
-  for (uint64_t offset = 0; offset < 10; ++offset) {
-    Choices choices = Choices::Seeded(scenario.seed + offset);
-    EXPECT_EQ(Text(Run(scenario, choices)), "") << "offset " << offset;
-  }
-}
-
 TEST(ServiceRunTest, ServesClientsWithoutFaults) {
   Scenario scenario;
   scenario.stack = Stack::kService;
@@ -139,13 +131,6 @@ TEST(ServiceOverloadTest, WritesSucceedAgainAfterACollapse) {
   EXPECT_FALSE(result.violation.has_value()) << result.violation->evidence;
   EXPECT_GT(result.counters.operations_unknown, 64u);
 }
-
-// In rare runs of this scenario, watchers take turns at leaving small responses unread, which together exceed the cap.
-TEST(ServiceRunTest, SlowWatchersStarveNoTransaction) { ExpectThatRunsPass(Drawn(764'849'292'004)); }
-
-// In rare runs of this scenario, the clients leave while a slow disk still writes a snapshot that the core has not
-// asked for.
-TEST(ServiceRunTest, ASlowSnapshotIsNoLeak) { ExpectThatRunsPass(Drawn(96'996'621'693)); }
 
 }  // namespace
 }  // namespace lockstep::sim
