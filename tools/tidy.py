@@ -33,7 +33,7 @@ def make_units(texts: dict[str, str]) -> list[list[str]]:
     groups: dict[tuple[str, bool], dict[str, str]] = collections.defaultdict(dict)
     units = []
     for path, text in texts.items():
-        if may_have_unused_using(text) or conflicts.uses_namespace(path):
+        if may_have_unused_using(text) or conflicts.uses_namespace(path) or "void* operator new(" in text:
             units.append([path])
         else:
             groups[Path(path).parts[0], path.endswith("_test.cc")][path] = conflicts.as_aliases(text)
@@ -44,7 +44,10 @@ def make_units(texts: dict[str, str]) -> list[list[str]]:
 
 def prepare(path: str, text: str) -> str:
     """Returns a source's text in a form that can share a translation unit."""
-    text = text.replace("\nint main(", "\nint main_" + re.sub(r"\W", "_", path) + "(")
+    suffix = re.sub(r"\W", "_", path)
+    text = text.replace("\nint main(", f"\nint main_{suffix}(")
+    if path.endswith("_fuzzer.cc"):
+        text = re.sub(r"\b(FuzzSeeds|FuzzOne)\b", rf"\1_{suffix}", text)
     return unity.isolate(path, text) if path.endswith("_test.cc") else text
 
 

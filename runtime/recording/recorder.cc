@@ -20,15 +20,13 @@
 namespace lockstep::runtime {
 namespace {
 
-namespace proto = traces::proto;
-
 constexpr size_t kNoteBytesMax = 1000;
 constexpr int kBatchInputs = 4096;
 constexpr uint64_t kBatchBytes = 1 << 20;  // A batch takes at most this much memory.
 constexpr size_t kUnwrittenMax = 256;
 
-bool IsReport(const proto::Record& record) {
-  return record.has_note() && record.note().kind() == proto::NOTE_KIND_OTHER;
+bool IsReport(const traces::proto::Record& record) {
+  return record.has_note() && record.note().kind() == traces::proto::NOTE_KIND_OTHER;
 }
 
 }  // namespace
@@ -36,7 +34,7 @@ bool IsReport(const proto::Record& record) {
 // A Batch holds records that are written together.
 struct Recorder::Batch {
   google::protobuf::Arena arena;
-  std::vector<proto::Record*> records;
+  std::vector<traces::proto::Record*> records;
   uint64_t begins_file = 0;  // If this batch starts a new file, this is that file's sequence number; otherwise it is 0.
   int64_t begun_micros = 0;
 };
@@ -44,25 +42,26 @@ struct Recorder::Batch {
 // Progress tells the event loop's thread how far the background thread has written.
 struct Recorder::Progress {
   // Keeps what `records` say of the member's log and calls, which often explains why they could not be written.
-  void KeepUnwritten(std::span<proto::Record* const> records) {
+  void KeepUnwritten(std::span<traces::proto::Record* const> records) {
     const std::lock_guard lock(mutex);
-    for (const proto::Record* record : records) {
+    for (const traces::proto::Record* record : records) {
       if (IsReport(*record) && unwritten.size() < kUnwrittenMax) unwritten.push_back(record->note());
     }
   }
-  std::vector<proto::Note> TakeUnwritten() {
+  std::vector<traces::proto::Note> TakeUnwritten() {
     const std::lock_guard lock(mutex);
-    std::ranges::stable_sort(unwritten, {}, &proto::Note::now_micros);
+    std::ranges::stable_sort(unwritten, {}, &traces::proto::Note::now_micros);
     return std::exchange(unwritten, {});
   }
 
   std::atomic<uint64_t> files_begun{0};
   std::atomic<uint64_t> file_bytes{0};  // Holds the size of the current file.
   std::mutex mutex;                     // Guards `unwritten`.
-  std::vector<proto::Note> unwritten;
+  std::vector<traces::proto::Note> unwritten;
 };
 
-void FillNote(const Clock& clock, proto::NoteKind kind, NodeId peer, std::string_view words, proto::Note& note) {
+void FillNote(const Clock& clock, traces::proto::NoteKind kind, NodeId peer, std::string_view words,
+              traces::proto::Note& note) {
   note.set_now_micros(clock.ReadMonotonic().micros);
   note.set_wall_millis(clock.ReadWallMillis());
   note.set_kind(kind);
@@ -84,14 +83,14 @@ Recorder::Recorder(Files& files, const Clock& clock, const RecorderOptions& opti
 Recorder::~Recorder() {
   logged_.EndPeriod();
   NoteLogged();
-  Note(proto::NOTE_KIND_STOPPED, kNoNode, "");
+  Note(traces::proto::NOTE_KIND_STOPPED, kNoNode, "");
   if (batch_ != nullptr) writer_.WriteNow(TakeBatch());
 }
 
 RingWriter::Job Recorder::TakeBatch() {
   return [batch = std::shared_ptr<Batch>(std::move(batch_)), progress = progress_](Ring& ring) {
     std::string bytes;
-    std::span<proto::Record* const> rest = batch->records;
+    std::span<traces::proto::Record* const> rest = batch->records;
     absl::Status status = batch->begins_file != 0 ? ring.BeginFile() : absl::OkStatus();
     if (status.ok() && batch->begins_file != 0) {
       batch->records.front()->mutable_header()->mutable_recording()->set_file(ring.file_number());
@@ -112,12 +111,12 @@ RingWriter::Job Recorder::TakeBatch() {
   };
 }
 
-proto::Record& Recorder::AddRecord() {
+traces::proto::Record& Recorder::AddRecord() {
   if (batch_ == nullptr) {
     batch_ = std::make_unique<Batch>();
     batch_->begun_micros = clock_.ReadMonotonic().micros;
   }
-  batch_->records.push_back(proto::Record::default_instance().New(&batch_->arena));
+  batch_->records.push_back(traces::proto::Record::default_instance().New(&batch_->arena));
   return *batch_->records.back();
 }
 
@@ -125,7 +124,7 @@ void Recorder::OnStarted(const DurableState&, const State& state, const EffectSi
   started_ = true;
   steps_ = 0;
   BeginFile(state);
-  Note(proto::NOTE_KIND_STARTED, kNoNode, "");
+  Note(traces::proto::NOTE_KIND_STARTED, kNoNode, "");
 }
 
 void Recorder::OnStep(const Input& input, const State& state, const EffectSink& effects) {
@@ -162,11 +161,11 @@ void Recorder::BeginFile(const State& state) {
   EndInputs(nullptr);
   Write();
   if (!status().ok()) return;
-  proto::Header* header = AddRecord().mutable_header();
+  traces::proto::Header* header = AddRecord().mutable_header();
   batch_->begins_file = ++files_begun_;
   header->set_build(kCoreBuild);
   header->set_minor_version(kRecordingMinorVersion);
-  proto::Recording* recording = header->mutable_recording();
+  traces::proto::Recording* recording = header->mutable_recording();
   traces::ToProto(state.id, recording->mutable_node());
   recording->set_cluster(options_.cluster);
   recording->set_group(options_.group);
@@ -199,28 +198,29 @@ void Recorder::TryAgain(const State& state) {
   const auto why = writer_.Resume();
   if (!why.has_value()) return;
   BeginFile(state);
-  Note(proto::NOTE_KIND_RECORDING_LOST, kNoNode, *why);
+  Note(traces::proto::NOTE_KIND_RECORDING_LOST, kNoNode, *why);
   if (!status().ok()) return;
   // The notes keep the time of their first attempt only in their text, because a recording's time never goes back.
   const int64_t now_micros = clock_.ReadMonotonic().micros;
-  for (const proto::Note& note : progress_->TakeUnwritten()) {
+  for (const traces::proto::Note& note : progress_->TakeUnwritten()) {
     const std::optional<LogNote> logged = LogNote::FromText(note.words());
     const int64_t seconds = (now_micros - note.now_micros()) / 1'000'000;
-    Note(proto::NOTE_KIND_OTHER, kNoNode, logged.has_value() ? Postponed(*logged, seconds).ToText() : note.words());
+    Note(traces::proto::NOTE_KIND_OTHER, kNoNode,
+         logged.has_value() ? Postponed(*logged, seconds).ToText() : note.words());
   }
 }
 
 void Recorder::OnStorage(const absl::Status& status) {
-  Note(status.ok() ? proto::NOTE_KIND_DISK_WORKS : proto::NOTE_KIND_DISK_FAILED, kNoNode,
+  Note(status.ok() ? traces::proto::NOTE_KIND_DISK_WORKS : traces::proto::NOTE_KIND_DISK_FAILED, kNoNode,
        std::string(status.message()));
 }
 
 void Recorder::OnStopped(const absl::Status& why) {
-  Note(proto::NOTE_KIND_FAILED, kNoNode, std::string(why.message()));
+  Note(traces::proto::NOTE_KIND_FAILED, kNoNode, std::string(why.message()));
   Write();
 }
 
-void Recorder::Keep(const proto::Told& told) {
+void Recorder::Keep(const traces::proto::Told& told) {
   if (!started_ || !status().ok()) return;
   if (answers_ == nullptr) answers_ = AddRecord().mutable_answers();
   *answers_->add_told() = told;
@@ -234,10 +234,10 @@ void Recorder::Log(LogNote note) {
 void Recorder::NoteLogged() {
   if (!started_ || !status().ok()) return;
   for (const LogNotes::Line& line : logged_.Take(clock_.ReadMonotonic().micros))
-    Note(proto::NOTE_KIND_OTHER, kNoNode, line.note.ToText());
+    Note(traces::proto::NOTE_KIND_OTHER, kNoNode, line.note.ToText());
 }
 
-void Recorder::Note(proto::NoteKind kind, NodeId peer, const std::string& words) {
+void Recorder::Note(traces::proto::NoteKind kind, NodeId peer, const std::string& words) {
   if (!started_ || !status().ok()) return;
   EndInputs(nullptr);
   FillNote(clock_, kind, peer, words, *AddRecord().mutable_note());

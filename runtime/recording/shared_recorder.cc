@@ -50,14 +50,14 @@ SharedRecorder::Track::Track(SharedRecorder& recorder, uint64_t group, const Dri
       election_timeout_micros_(options.election_timeout_micros),
       heartbeat_micros_(options.heartbeat_micros) {}
 
-SharedRecorder::Track::~Track() { Note(proto::NOTE_KIND_STOPPED, ""); }
+SharedRecorder::Track::~Track() { Note(traces::proto::NOTE_KIND_STOPPED, ""); }
 
 void SharedRecorder::Track::OnStarted(const DurableState& /*durable*/, const State& state,
                                       const EffectSink& /*effects*/) {
   steps_ = 0;
   if (!recorder_.status().ok()) return;
   AddState(state);
-  Note(proto::NOTE_KIND_STARTED, "");
+  Note(traces::proto::NOTE_KIND_STARTED, "");
 }
 
 void SharedRecorder::Track::OnStep(const Input& input, const State& state, const EffectSink& effects) {
@@ -78,31 +78,32 @@ void SharedRecorder::Track::OnStep(const Input& input, const State& state, const
 }
 
 void SharedRecorder::Track::OnStorage(const absl::Status& status) {
-  Note(status.ok() ? proto::NOTE_KIND_DISK_WORKS : proto::NOTE_KIND_DISK_FAILED, std::string(status.message()));
+  Note(status.ok() ? traces::proto::NOTE_KIND_DISK_WORKS : traces::proto::NOTE_KIND_DISK_FAILED,
+       std::string(status.message()));
 }
 
 void SharedRecorder::Track::OnStopped(const absl::Status& why) {
-  Note(proto::NOTE_KIND_FAILED, std::string(why.message()));
+  Note(traces::proto::NOTE_KIND_FAILED, std::string(why.message()));
 }
 
 void SharedRecorder::Track::Log(LogNote note) { recorder_.AddLogged(file_ != 0 ? group_ : 0, std::move(note)); }
 
-void SharedRecorder::Track::Note(proto::NoteKind kind, std::string_view words) {
+void SharedRecorder::Track::Note(traces::proto::NoteKind kind, std::string_view words) {
   if (file_ != 0) recorder_.AddNote(group_, kind, kNoNode, words);
 }
 
 void SharedRecorder::Track::AddState(const State& state) {
   file_ = recorder_.file_;
-  proto::Record whole;
+  traces::proto::Record whole;
   traces::ToProto(state, whole.mutable_state());
   const size_t bytes = whole.ByteSizeLong();
   // Skip a Raft state that is larger than the largest record that readers accept. The recorder tries to record the
   // state again when the next file begins.
   if (bytes > traces::kRecordBytesMax) return;
-  proto::Record header;
+  traces::proto::Record header;
   header.mutable_header()->set_build(kCoreBuild);
   header.mutable_header()->set_minor_version(kRecordingMinorVersion);
-  proto::Recording& recording = *header.mutable_header()->mutable_recording();
+  traces::proto::Recording& recording = *header.mutable_header()->mutable_recording();
   traces::ToProto(state.id, recording.mutable_node());
   recording.set_cluster(recorder_.options_.cluster);
   recording.set_group(group_);
@@ -180,21 +181,21 @@ void SharedRecorder::AddStep(uint64_t group, uint64_t step, const Input& input, 
   arena_options.initial_block = block.data();
   arena_options.initial_block_size = block.size();
   google::protobuf::Arena arena(arena_options);
-  proto::Input& encoded = *proto::Input::default_instance().New(&arena);
+  traces::proto::Input& encoded = *traces::proto::Input::default_instance().New(&arena);
   traces::ToProto(input, &encoded);
   char* const bytes = AddEntry(SharedEntryKind::kStep, group, step, 1 + encoded.ByteSizeLong());
   bytes[0] = static_cast<char>(check);
   encoded.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes + 1));
 }
 
-void SharedRecorder::AddRecord(uint64_t group, const proto::Record& record) {
+void SharedRecorder::AddRecord(uint64_t group, const traces::proto::Record& record) {
   char* const bytes = AddEntry(SharedEntryKind::kRecord, group, 0, record.ByteSizeLong());
   record.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes));
 }
 
-void SharedRecorder::AddNote(uint64_t group, proto::NoteKind kind, NodeId peer, std::string_view words) {
+void SharedRecorder::AddNote(uint64_t group, traces::proto::NoteKind kind, NodeId peer, std::string_view words) {
   if (!status().ok()) return;
-  proto::Record record;
+  traces::proto::Record record;
   FillNote(clock_, kind, peer, words, *record.mutable_note());
   AddRecord(group, record);
   WriteIfFull();
@@ -208,7 +209,7 @@ void SharedRecorder::AddLogged(uint64_t group, LogNote note) {
 void SharedRecorder::NoteLogged() {
   if (!status().ok()) return;
   for (const LogNotes::Line& line : logged_.Take(clock_.ReadMonotonic().micros))
-    AddNote(line.group, proto::NOTE_KIND_OTHER, kNoNode, line.note.ToText());
+    AddNote(line.group, traces::proto::NOTE_KIND_OTHER, kNoNode, line.note.ToText());
 }
 
 void SharedRecorder::WriteIfFull() {
@@ -245,7 +246,7 @@ void SharedRecorder::OnSuspended() {
     const auto why = writer_.Resume();
     if (!why.has_value()) return OnSuspended();
     BeginFile();
-    Note(proto::NOTE_KIND_RECORDING_LOST, kNoNode, *why);
+    Note(traces::proto::NOTE_KIND_RECORDING_LOST, kNoNode, *why);
   });
 }
 

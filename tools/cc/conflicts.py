@@ -22,6 +22,7 @@ class Names:
     unshared: frozenset[str]  # These are the own names without the aliases, which another source may repeat.
     included: frozenset[str]
     types: dict[str, str]  # Maps each type that a header defines to that header.
+    hiding: frozenset[str]  # A declaration of one of these would hide a name that the source uses.
 
 
 def as_aliases(text: str) -> str:
@@ -74,6 +75,18 @@ def uses_namespace(source: str) -> bool:
     return "\nusing namespace " in visible_code(source)
 
 
+def hiding_names(text: str, visible: frozenset[str]) -> frozenset[str]:
+    """Returns the names that a lookup from the code in `text` tries before it finds one of `visible`."""
+    hiding: set[str] = set()
+    for prefix, code in by_namespace(text):
+        parts = prefix.split("::")[:-1]
+        scopes = ["".join(part + "::" for part in parts[:depth]) for depth in range(len(parts), -1, -1)]
+        for word in set(re.findall(r"(?<![\w.:>])[A-Za-z]\w*", re.sub(r"//.*", "", code))):
+            found = next((i for i, scope in enumerate(scopes) if scope + word in visible), 0)
+            hiding.update(scope + word for scope in scopes[:found])
+    return frozenset(hiding)
+
+
 @functools.cache
 def names_of(source: str) -> Names:
     text = visible_code(source)
@@ -81,12 +94,16 @@ def names_of(source: str) -> Names:
     included = frozenset(name for names, _ in headers.values() for name in names)
     types = {name: header for header, (_, defined) in headers.items() for name in defined}
     unshared = qualified_names(unity.ALIAS.sub("", text)) - included - {"main"}
-    return Names(qualified_names(text) - included, unshared, included, types)
+    hiding = hiding_names(Path(source).read_text(encoding="utf-8"), included | qualified_names(text))
+    return Names(qualified_names(text) - included, unshared, included, types, hiding)
 
 
 def conflict(one: str, other: str) -> bool:
     """Returns true if a name would have two meanings in a translation unit with both sources."""
     first, second = names_of(one), names_of(other)
-    if first.own & second.included or second.own & first.included or first.unshared & second.unshared:
+    if first.unshared & second.unshared:
         return True
+    for a, b in (first, second), (second, first):
+        if a.own & b.included or a.hiding & b.own or a.hiding & b.included:
+            return True
     return any(first.types[name] != second.types[name] for name in first.types.keys() & second.types.keys())
