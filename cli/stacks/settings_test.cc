@@ -102,15 +102,15 @@ void ExpectThatEachBinds(const std::function<Stack(uint64_t seed)>& stack_of, st
 // The stacks `full` and `service` draw the same structures.
 TEST(SettingsTest, EachOfANodeBindsInSomeRun) {
   ExpectThatEachBinds([](uint64_t seed) { return seed % 7 < 3 ? Stack::kService : Stack::kFull; },
-                      {1, 2, 3, 4, 5, 519, 943, 90, 47, 35, 10, 13, 14, 29, 32, 285});
+                      {1, 2, 3, 4, 5, 519, 943, 90, 47, 35, 10, 13, 32, 325});
 }
 
 TEST(SettingsTest, EachOfAServerBindsInSomeRun) {
-  ExpectThatEachBinds([](uint64_t) { return Stack::kMember; }, {86, 57, 39, 32, 168, 23, 14, 5, 6, 20, 112, 118, 276});
+  ExpectThatEachBinds([](uint64_t) { return Stack::kMember; }, {86, 57, 39, 32, 168, 23, 14, 5, 6, 1, 43, 75, 221});
 }
 
 TEST(SettingsTest, EachOfAProcessWithManyGroupsBindsInSomeRun) {
-  ExpectThatEachBinds([](uint64_t) { return Stack::kMulti; }, {1, 3, 4, 5, 101, 111, 78, 46, 7, 11, 75, 220});
+  ExpectThatEachBinds([](uint64_t) { return Stack::kMulti; }, {1, 3, 4, 5, 101, 111, 78, 46, 7, 11, 75, 24, 39});
 }
 
 TEST(SettingsTest, FindsALimitThatIsNeverMetAndOneThatIsNeverDrawn) {
