@@ -47,7 +47,7 @@ struct ClientPortOptions {
   uint64_t buffer_bytes_max = 256 << 20;  // All clients share a MemoryBudget of this size.
   // The port measures queueing delays on this clock, which must outlive it. Without one, every call starts at once.
   const Clock* clock = nullptr;
-  int64_t election_timeout_micros = 250'000;  // The port's target latency follows from this.
+  int64_t election_timeout_micros = kDefaultElectionTimeoutMicros;  // The port's target latency follows from this.
   // If this is set, it is told whenever a client is disconnected for lack of memory, with the remedy.
   std::function<void(const absl::Status& why)> on_eviction = nullptr;
 };
