@@ -26,9 +26,9 @@ class DriverObserver {
   virtual DriverObserver& step_observer() { return *this; }
   virtual void OnRoleChanged(const effect::RoleChanged&) {}
   virtual void OnConfigurationChanged(const ConfigurationEntry&) {}
-  // From when until when this node may act as the leader of `term` outside the log, too (driver/leadership.h): no other
-  // is elected then. Begins once everything committed before is applied; may come again in the same term. Only where
-  // leases are on (Options::lease_micros, or GroupOptions::derives_lease as by default in a Node), on a quorum.
+  // From when until when this node may act as the leader of `term` outside the log, too: no other is elected then.
+  // Begins once everything committed before is applied; may come again in the same term. Only where leases are on
+  // (Options::lease_micros, or GroupOptions::derives_lease as by default in a Node), on a quorum.
   virtual void OnLeading(Term) {}
   virtual void OnSteppingDown(Term) {}
   // The disk fails, is full or stalls (an error), or works again (OK).

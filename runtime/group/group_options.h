@@ -15,7 +15,7 @@
 
 namespace lockstep::runtime {
 
-// Determines how Group::Propose treats a command if the state machine is a SessionMachine.
+// Determines how a node's Propose treats a command if the state machine is a SessionMachine.
 enum class CommandEncoding : uint8_t {
   // A command produced by an Encode function of sessions.h is passed on unchanged, and its reply is returned encoded.
   // Any other command goes to the wrapped state machine, and the caller gets the wrapped state machine's reply.

@@ -4,8 +4,8 @@
 // change of leader or a snapshot, is answered from the session's memory: that is part of the replicated state, the same
 // on every node. A session ends when its client has been silent for the time it asked for, as the log tells time: every
 // command says when it was proposed, and log time is the latest of those. The leader's node writes that into the
-// command (driver/log_clock.h): log time goes on as the leader's clock does and never jumps, whatever the date is
-// anywhere. SessionMachine wraps any state machine; around one that keeps its state on disk, sessions are on disk, too.
+// command: log time goes on as the leader's clock does and never jumps, whatever the date is anywhere. SessionMachine
+// wraps any state machine; around one that keeps its state on disk, sessions are on disk, too.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_SESSIONS_H_
 #define LOCKSTEP_RUNTIME_MACHINE_SESSIONS_H_
 

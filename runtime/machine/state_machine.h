@@ -33,7 +33,7 @@ struct Command {
   int64_t log_millis = 0;        // This clock never goes back, and advances only while there is a leader.
   uint32_t cluster_version = 0;  // Every member supports this version of the state machine.
   // These describe the command as it is in the log, with the headers that wrapping machines have removed from the front
-  // of `bytes`. With the position, they identify the command in a DataStore. The checksum has been verified.
+  // of `bytes`. With the position, they identify a command in bulk storage. The checksum has been verified.
   std::string_view logged = {};
   uint32_t logged_crc32c = 0;
 };

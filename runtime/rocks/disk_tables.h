@@ -64,10 +64,10 @@ struct DiskTablesOptions {
   // and terminates.
   std::function<void(const absl::Status& why)> failed;
 
-  // The remaining options are for tests and the simulator. StateFilesOptions describes those without a comment here.
-  bool lasts = true;
-  std::shared_ptr<rocksdb::Env> memory;
-  bool is_killed = false;
+  // The remaining options are for tests and the simulator.
+  bool lasts = true;                     // If false, the tables start empty, whatever their directory holds.
+  std::shared_ptr<rocksdb::Env> memory;  // This result of MakeFilesInMemory replaces the disk.
+  bool is_killed = false;                // The destructor skips the final flush, as in a crash.
   // If `lasts` is false, the tables are discarded at every restart. Their changes are then written to RocksDB
   // whenever this many bytes have accumulated, without waiting for Commit.
   size_t batch_bytes = 256 << 10;

@@ -12,7 +12,7 @@ class Env;
 
 namespace lockstep::runtime {
 
-// Returns an in-memory file system for StateFilesOptions::memory.
+// Returns an in-memory file system for DiskTablesOptions::memory.
 std::shared_ptr<rocksdb::Env> MakeFilesInMemory();
 
 // These sizes affect speed and memory use, but never a result. Tests and the simulator make them small.

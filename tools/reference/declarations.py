@@ -11,7 +11,8 @@ CLASS = re.compile(r"^ *(class|struct) (?:\[\[\w+\]\] )?(\w+)", re.MULTILINE)
 # This pattern matches what can precede the body of a function, but not a braced initializer.
 BEFORE_BODY = re.compile(r"(\)( const| noexcept| override| final| ?&&?)*( -> .*)?|\})$")
 OMITTED = re.compile(r"\s*(template <.*>\s*)?((friend )?(class|struct) \w+;|static_assert)|.*\binternal::", re.DOTALL)
-# No installed header defines these types, so a program cannot use a declaration that names one.
+# No installed header defines these types, so a program cannot use a declaration that names one. The list cannot be
+# derived, because other undefined types, such as ServerDisk, are handles that a program passes on.
 INTERNAL = re.compile(r"\b(BulkBackup|DataDisk|DataStore|Group|MultiCaller|Network|ProgramLoop|SnapshotStore"
                       r"|StorageEnvironment|SystemCalls)\b")
 NAME = re.compile(r"\b(?:using|concept|enum class|enum) ([\w:]+)|(\w+)(?:\(| =|\{)")

@@ -42,11 +42,10 @@ struct ReplicaContext {
   // on the background queue of `files`.
   Files& files;
   // `data_files` is the replica's directory for bulk data, which may be on another disk. The directory is created when
-  // the first file is created in it, and deleted with the replica. The calls of the state machine's DataStore run on
-  // the background queue of `data_files`.
+  // the first file is created in it, and deleted with the replica. An ObjectReplica keeps its objects there.
   Files& data_files;
 
-  // A DataStore can compare its files with these facts about the replica's log. They are set before it is opened.
+  // A machine can compare its bulk data with these facts about the replica's log. They are set before it starts.
   struct Stored {
     uint64_t identity = 0;  // The replica drew this random number when it was created.
     Index last_index = 0;   // The log or the snapshot reached this index at the start.

@@ -1,4 +1,5 @@
-// These functions draw calls of etcd's API from its Protocol Buffers definitions, so a new call or field needs no code.
+// These functions draw random calls of etcd's API from its Protocol Buffers definitions, so they cover a new call or
+// field by themselves. A check of what that call means needs a client and a judge (docs/contributing.md).
 #ifndef LOCKSTEP_SERVER_SIM_SERVICE_REQUEST_GENERATOR_H_
 #define LOCKSTEP_SERVER_SIM_SERVICE_REQUEST_GENERATOR_H_
 
