@@ -7,6 +7,8 @@ set -euo pipefail
 root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
 sources="${LOCKSTEP_PROOF_SOURCES:-$root/spec/proof}"
 work="${LOCKSTEP_BUILD_DIRECTORY:-$root/.build}/proof"
+# All clones share the proofs that Coq has accepted, by the hash of their inputs. This directory may be deleted.
+export LOCKSTEP_PROOF_CACHE="$HOME/.cache/lockstep-bazel/coq"
 
 # A check of at least this many simulator seeds, or random walks over the specification, fails unless it exercises
 # every action of the proof's model.
@@ -54,13 +56,20 @@ coq() { coqc -q -R . Lockstep "$@"; }
 
 # Compiles the proof in $work, audits it, and builds the checker, unless that has been done for these sources.
 build_proof() {
-  local stamp file
+  local stamp file kept
   local -a files
-  stamp="$(coqc --version && cd "$sources" && sha256sum "$root/tools/prove.sh" ./*.v lemmas/*.v checker/*.ml*)"
+  stamp="$(coqc --version && sha256sum <"$root/tools/prove.sh" && cd "$sources" && sha256sum ./*.v lemmas/*.v checker/*.ml*)"
   [[ -f $work/stamp && $(<"$work/stamp") == "$stamp" ]] && return
-  echo 'Checking the proof with Coq' >&2
   rm -rf "$work"
-  mkdir -p "$work"
+  mkdir -p "$work" "$LOCKSTEP_PROOF_CACHE"
+  kept="$LOCKSTEP_PROOF_CACHE/$(sha256sum <<<"$stamp" | cut -d' ' -f1).tar"
+  if [[ -f $kept ]]; then
+    echo "Coq has checked this proof before ($kept)" >&2
+    tar -xf "$kept" -C "$work"
+    echo "$stamp" >"$work/stamp"
+    return
+  fi
+  echo 'Checking the proof with Coq' >&2
   cp -r "$sources"/*.v "$sources/lemmas" "$sources"/checker/*.ml* "$work"
   cd "$work"
 
@@ -91,6 +100,8 @@ build_proof() {
   ocamlopt -w -a -inline 100 -c proved.mli proved.ml
   ocamlopt -w +a-4-9-40-41-42-44-45-70 -warn-error +a -o checker proved.cmx \
     reader.ml names.ml judge.mli judge.ml cluster.ml translator.ml gaps.ml run.ml session_log.ml main.ml >&2
+  tar -cf "$kept.$$" .
+  mv "$kept.$$" "$kept"
   echo "$stamp" >stamp
   cd "$OLDPWD"
 }

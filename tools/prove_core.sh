@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The part of ./run prove that concerns the source of the core: translates core/ to Coq, checks the theorems about the
-# translation, and tests the translator. tools/prove.sh calls it after it has compiled the proof of the protocol.
+# translation, and tests the translator. tools/prove.sh calls it after it has compiled the proof of the protocol,
+# and sets LOCKSTEP_PROOF_CACHE.
 #
 #     prove_core.sh theorems
 #     prove_core.sh compare COUNT FIRST_SEED STACK...
@@ -69,14 +70,20 @@ compile() {
 theorem_names() { sed -En 's/^(Theorem|Example) ([a-z_]*).*/\2/p' "${statements[@]}"; }
 
 check_theorems() {
-  local rejected
+  local rejected hash checked
   local -a statements=(CoreTheorems.v Example.v)
   enter "$work"
-  if [[ ! -f checked ]]; then
+  if grep -rnE '\b(Admitted|admit|give_up|Axioms?|Parameters?|Conjectures?|Abort)\b' --include='*.v' Core.v spec >&2; then
+    die 1 'the proof must not assume or skip anything; see the lines of spec/proof/core above'
+  fi
+  # The hash covers the translation without its line numbers, so a new comment or test in core/ needs no new proof.
+  hash="$(in_order "${statements[@]}" | xargs cat "$build/proof/stamp" "$root/tools/prove_core.sh" |
+    grep -vxE '\(\* core/[a-z_.]+:[0-9]+ \*\)' | sha256sum)"
+  checked="$LOCKSTEP_PROOF_CACHE/${hash%% *}"
+  if [[ -f $checked ]]; then
+    echo "Coq has checked the proof about this translation before ($checked)" >&2
+  else
     echo 'Checking the proof about the source of the core' >&2
-    if grep -nE '\b(Admitted|admit|give_up|Axioms?|Parameters?|Conjectures?|Abort)\b' ./*.v >&2; then
-      die 1 'the proof must not assume or skip anything; see the lines of spec/proof/core above'
-    fi
     rejected="$(compile "${statements[@]}")" ||
       die 1 "Coq rejects $rejected; docs/contributing.md says how to mend the proof"
     {
@@ -86,7 +93,7 @@ check_theorems() {
     } >CoreAudit.v
     coq CoreAudit.v >assumptions
     [[ $(<assumptions) == 'Closed under the global context' ]] || die 1 "a theorem has assumptions: $(<assumptions)"
-    touch checked
+    install -D /dev/null "$checked"
   fi
   sed -En '/^(Theorem|Example) /{:more; /\.$/!{N; b more}; p}' "${statements[@]}"
   echo
