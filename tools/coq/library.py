@@ -91,13 +91,22 @@ def method(f: Frame, name: str, this: Place, arguments: list[Meaning]) -> Meanin
 
 
 def may_write(node: Node) -> bool:
-    """Returns true for an assignment, and for a function or method that gets something that it may change."""
-    if node.get("kind") == "MemberExpr" and node["type"]["qualType"] == "<bound member function type>":
+    """Returns true for an assignment, and for a call that gets something that it may change."""
+    kind = node.get("kind", "")
+    if kind == "MemberExpr" and node["type"]["qualType"] == "<bound member function type>":
         return not spelled_type(children(node)[0]).startswith("const ")
-    callee = node.get("referencedDecl", {})
-    if callee.get("kind") == "FunctionDecl":
-        return bool(re.search(r"(\(|, )(?!const )[^,()]*[&*]", callee["type"]["qualType"]))
-    return node.get("opcode") in ("++", "--", "=") or node.get("kind") == "CompoundAssignOperator"
+    if kind.endswith("CallExpr"):
+        return any(map(is_writable, children(node)[1:]))
+    if kind in ("CXXConstructExpr", "CXXTemporaryObjectExpr"):
+        return any(map(is_writable, children(node)))
+    return node.get("opcode") in ("++", "--", "=") or kind == "CompoundAssignOperator"
+
+
+def is_writable(argument: Node) -> bool:
+    """Returns true if a callee can change a variable through `argument`. A lambda may have captured any."""
+    spelled = spelled_type(argument)
+    refers = argument["valueCategory"] == "lvalue" or spelled.endswith("*")
+    return "(lambda at " in spelled or (refers and not spelled.startswith("const "))
 
 
 def require_standard(f: Frame, name: str, callee: Node) -> None:

@@ -138,6 +138,21 @@ class TranslatorTest(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertNotIn("Undefined", result.text)
 
+    def test_skips_only_an_error_message_without_a_side_effect(self):
+        files = {"../status.h": "namespace absl { struct Status { bool ok() const; };\n"
+                                "Status InvalidArgumentError(unsigned long text); }\n"}
+        before = ('#include "status.h"\n'
+                  'namespace lockstep { using N = unsigned long; struct T { N n = 0; explicit T(N& m) { ++m; }\n'
+                  'T() = default; static N Raise(N& m) { return ++m; } N operator()() { return ++n; }\n'
+                  'N Set(N& m) const { return m = n; } N Get(const N& m) const { return m + n; } }; }\n')
+        body = ('T t; auto f = [&s] { return ++s.a; };\n'
+                'if (absl::InvalidArgumentError(%s).ok()) s.b = 1;')
+        result = translate(body % "t.Get(s.a)", before, files)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        for call in "Next(s)", "T::Raise(s.a)", "f()", "t()", "t.Set(s.a)", "T(s.a).n":
+            with self.subTest(call):
+                self.assertIn("an error message with a side effect", translate(body % call, before, files).stderr)
+
     def test_finds_the_scope_that_a_type_omits(self):
         before = ("namespace lockstep { struct A { long n = 1; }; namespace inner { struct A { long n = 2; };\n"
                   "struct B {}; struct C { B b; inner::A near; lockstep::A far; }; } }\n")
