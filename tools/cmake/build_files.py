@@ -2,6 +2,7 @@
 
 import dataclasses
 import pathlib
+import types
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -86,11 +87,10 @@ class BuildFiles:
 
             return sorted(matches(include) - matches(exclude))
 
-        def other_files(pattern: str) -> list[str]:
-            named = {file for rule in package.values() if rule.name != "sources"
-                     for file in rule.values("srcs") + rule.values("hdrs")}
-            return [file for file in glob([pattern], ["**/*_test.cc", "**/*_benchmark.cc", "**/*_fuzzer.cc"])
-                    if file not in named]
+        def existing_rules() -> dict[str, dict[str, Any]]:
+            """As in Bazel, the files of a rule are labels."""
+            return {name: {"name": name} | {key: [f":{file}" for file in rule.values(key)] for key in ("srcs", "hdrs")}
+                    for name, rule in package.items()}
 
         def rule(kind: str) -> Callable[..., None]:
             def declare(name: str, **attributes: Any) -> None:
@@ -100,9 +100,10 @@ class BuildFiles:
 
         names: dict[str, Any] = {kind: rule(kind) for kind in RULES}
         names |= dict.fromkeys(IGNORED, lambda *arguments, **attributes: None)
-        names |= {"glob": glob, "other_files": other_files, "select": select}
-        macros = {"native": type("Native", (), {"filegroup": staticmethod(names["filegroup"]), "glob": glob})}
-        exec((self.root / "tools/deciding_sources.bzl").read_text(), macros)
-        names["deciding_sources"] = macros["deciding_sources"]
+        native = types.SimpleNamespace(existing_rules=existing_rules, filegroup=names["filegroup"], glob=glob)
+        macros = {"load": names["load"], "native": native, "type": lambda value: type(value).__name__}
+        for file in "tools/deciding_sources.bzl", "tools/cc/unity.bzl":
+            exec((self.root / file).read_text(), macros)
+        names |= {name: macros[name] for name in ("deciding_sources", "other_files")} | {"glob": glob, "select": select}
         exec(compile((directory / "BUILD.bazel").read_text(), f"{path}/BUILD.bazel", "exec"), names)
         return package
