@@ -37,6 +37,7 @@ TEST(WorkerPool, RunsEachQueueInOrder) {
     }
   }
   done.wait();
+  pool->Stop();  // ThreadSanitizer sees this join, but not a wait that ends within libstdc++.
   std::vector<int> expected(kJobs);
   std::iota(expected.begin(), expected.end(), 0);
   for (const std::vector<int>& each : seen) EXPECT_EQ(each, expected);
