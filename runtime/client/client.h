@@ -100,8 +100,8 @@ class Client final {
   class Impl;
 
   // A timeout of 0 would convert to a null callback.
-  void Propose(std::string command, int timeout) = delete;
-  void Read(std::string query, ReadLevel level, int timeout) = delete;
+  void Propose(std::string command, int timeout) = delete;              // Use std::chrono.
+  void Read(std::string query, ReadLevel level, int timeout) = delete;  // Use std::chrono.
 
   // Runs the program's `callback` after the current task of the client's thread, on which it must be called.
   void Defer(std::function<void()> callback);
@@ -131,8 +131,8 @@ class GroupClient final {
   GroupClient(Client::Impl& client, uint64_t group) : client_(&client), group_(group) {}
 
   // A timeout of 0 would convert to a null callback.
-  void Propose(std::string command, int timeout) const = delete;
-  void Read(std::string query, ReadLevel level, int timeout) const = delete;
+  void Propose(std::string command, int timeout) const = delete;              // Use std::chrono.
+  void Read(std::string query, ReadLevel level, int timeout) const = delete;  // Use std::chrono.
 
   Client::Impl* client_;
   uint64_t group_;

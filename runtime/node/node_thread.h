@@ -74,8 +74,8 @@ class NodeThread final {
   explicit NodeThread(std::shared_ptr<Impl> impl);
 
   // A timeout of 0 would convert to a null callback.
-  void Propose(std::string command, int timeout) = delete;
-  void Read(std::string query, ReadLevel level, int timeout) = delete;
+  void Propose(std::string command, int timeout) = delete;              // Use std::chrono.
+  void Read(std::string query, ReadLevel level, int timeout) = delete;  // Use std::chrono.
 
   const std::shared_ptr<Impl> impl_;
 };

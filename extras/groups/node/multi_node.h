@@ -92,7 +92,7 @@ struct NewReplica {
 
 class MultiNode final {
  public:
-  static constexpr std::chrono::seconds kDefaultTimeout{10};
+  static constexpr std::chrono::microseconds kDefaultTimeout = std::chrono::seconds(10);
 
   // Locks and opens the directories, or creates them, listens, and reopens all replicas. `make_machine` is called for
   // each replica that is created or reopened, one call at a time. All groups wait for it, so it should be brief.
@@ -219,8 +219,8 @@ class MultiNode final {
 
  private:
   // A timeout of 0 would convert to a null callback.
-  void Propose(GroupId group, std::string command, int timeout) = delete;
-  void Read(GroupId group, std::string query, ReadLevel level, int timeout) = delete;
+  void Propose(GroupId group, std::string command, int timeout) = delete;              // Use std::chrono.
+  void Read(GroupId group, std::string query, ReadLevel level, int timeout) = delete;  // Use std::chrono.
 
   class Impl;
 

@@ -18,6 +18,9 @@ namespace {
 
 using ::testing::HasSubstr;
 
+// A program may divide this constant, which a coarser unit would round to 0.
+static_assert(MultiNode::kDefaultTimeout / 20 == std::chrono::milliseconds(500));
+
 class ManyGroups : public GroupCluster {
  protected:
   static ptrdiff_t CountEntries(const std::string& directory) {
