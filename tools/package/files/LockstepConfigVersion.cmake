@@ -1,4 +1,4 @@
-# A release keeps the programs of earlier ones working, so it satisfies a request for any version up to its own.
+# A release satisfies a request for any version up to its own. docs/releases.md lists what a program must change.
 set(PACKAGE_VERSION "@VERSION@")
 if(PACKAGE_FIND_VERSION VERSION_EQUAL PACKAGE_VERSION)
   set(PACKAGE_VERSION_EXACT TRUE)
