@@ -18,7 +18,6 @@
 namespace lockstep::runtime {
 namespace {
 
-namespace proto = traces::proto;
 using traces::SharedEntryKind;
 
 constexpr size_t kBatchBytes = 512 << 10;
