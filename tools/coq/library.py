@@ -95,6 +95,9 @@ def may_write(node: Node) -> bool:
     kind = node.get("kind", "")
     if kind == "MemberExpr" and node["type"]["qualType"] == "<bound member function type>":
         return not spelled_type(children(node)[0]).startswith("const ")
+    callee = node.get("referencedDecl", {})
+    if callee.get("kind") == "FunctionDecl":  # Only its parameters show that a function may change an rvalue.
+        return bool(re.search(r"(\(|, )(?!const )[^,()]*[&*]", callee["type"]["qualType"]))
     if kind.endswith("CallExpr"):
         return any(map(is_writable, children(node)[1:]))
     if kind in ("CXXConstructExpr", "CXXTemporaryObjectExpr"):

@@ -144,12 +144,13 @@ class TranslatorTest(unittest.TestCase):
         before = ('#include "status.h"\n'
                   'namespace lockstep { using N = unsigned long; struct T { N n = 0; explicit T(N& m) { ++m; }\n'
                   'T() = default; static N Raise(N& m) { return ++m; } N operator()() { return ++n; }\n'
-                  'N Set(N& m) const { return m = n; } N Get(const N& m) const { return m + n; } }; }\n')
+                  'N Set(N& m) const { return m = n; } N Get(const N& m) const { return m + n; } };\n'
+                  'N Take(N&& m) { return ++m; } }\n')
         body = ('T t; auto f = [&s] { return ++s.a; };\n'
                 'if (absl::InvalidArgumentError(%s).ok()) s.b = 1;')
         result = translate(body % "t.Get(s.a)", before, files)
         self.assertEqual(result.returncode, 0, result.stderr)
-        for call in "Next(s)", "T::Raise(s.a)", "f()", "t()", "t.Set(s.a)", "T(s.a).n":
+        for call in "Next(s)", "T::Raise(s.a)", "f()", "t()", "t.Set(s.a)", "T(s.a).n", "Take(static_cast<N&&>(s.a))":
             with self.subTest(call):
                 self.assertIn("an error message with a side effect", translate(body % call, before, files).stderr)
 
